@@ -1,6 +1,7 @@
 import { execFileSync, spawn } from 'node:child_process'
 import { chmodSync, existsSync, readFileSync, rmSync, statSync, symlinkSync, unlinkSync } from 'node:fs'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest'
+import { runNetqInProcess } from '../../../lab/cluster/run-cli.ts'
 import { createSupervisor } from '../../../src/base/platform/daemon/supervisor.ts'
 import { replaceFile } from '../../../src/base/platform/files.ts'
 import { type InstallPaths, resolvePaths } from '../../../src/base/platform/paths.ts'
@@ -19,7 +20,10 @@ afterEach(async () => {
 })
 afterAll(() => checkout.remove())
 
-const netq = (...words: string[]) => checkout.run(words)
+const netq = (...words: string[]) =>
+  runNetqInProcess(words, { ...process.env, NETQ_ROOT: checkout.root, NETQ_DEMO: '' })
+/** Runs the real program. Only that starts the fake services of its checkout. */
+const spawnNetq = (...words: string[]) => checkout.run(words)
 const readConfig = () => readFileSync(paths.netqConfig, 'utf8')
 const cluster = ['10.0.0.5', '10.0.0.6', '10.0.0.7'] as const
 
@@ -63,7 +67,7 @@ function installFakeAgent(status: Partial<AgentStatusFile>): void {
 
 describe('netq config add server', () => {
   it('writes the servers, and asks for an agent restart', async () => {
-    expect(await netq('config', 'add', 'server', ...cluster)).toEqual({
+    expect(await spawnNetq('config', 'add', 'server', ...cluster)).toEqual({
       status: 0,
       out: 'netq-agent will use 10.0.0.5, 10.0.0.6, 10.0.0.7 after a restart. Run: netq config restart agent\n',
       err: '',
@@ -106,7 +110,7 @@ describe('netq config add server', () => {
     const child = spawn(process.execPath, [`${checkout.directory}/dist/netqd.js`], { stdio: 'ignore' })
     const stat = readFileSync(`/proc/${child.pid}/stat`, 'utf8')
     replaceFile(`${paths.pids}/netqd`, stat)
-    expect(await netq('config', 'add', 'server', ...cluster)).toEqual({
+    expect(await spawnNetq('config', 'add', 'server', ...cluster)).toEqual({
       status: 0,
       out: 'Restarting netqd... Success!\n',
       err: '',
@@ -227,7 +231,7 @@ describe('netq config add|del|show stats', () => {
     await netq('config', 'add', 'stats')
     expect(await showStats()).toMatch(/enabled \(pending agent restart\)\. Run: netq config restart agent/)
     installFakeAgent({ stats: true })
-    await netq('config', 'start', 'agent')
+    await spawnNetq('config', 'start', 'agent')
     expect(await showStats()).toBe('Interface statistics: collected every 15 s\n')
     await netq('config', 'del', 'stats')
     expect(await showStats()).toMatch(/disabled \(pending agent restart\)\. Run: netq config restart agent/)
@@ -255,7 +259,7 @@ describe('netq config show server', () => {
     await netq('config', 'add', 'server', ...cluster)
     const tried = { '10.0.0.7': { why: 'connection refused', at: -7000 } }
     installFakeAgent({ tried, waitingBatches: 1, spooledBatches: 2, spooledBytes: 512 })
-    await netq('config', 'start', 'agent')
+    await spawnNetq('config', 'start', 'agent')
     const { out } = await netq('config', 'show', 'server')
     expect(out.split('\n').slice(2)).toEqual([
       expect.stringMatching(/^10\.0\.0\.5 {2}6379 {4}default {2}connected \(master\) {2}\d+s ago$/),
@@ -294,7 +298,7 @@ describe('netq config show server', () => {
       sentence: why,
       tried: { '10.0.0.5': { why, at: -3000 } },
     })
-    await netq('config', 'start', 'agent')
+    await spawnNetq('config', 'start', 'agent')
     const { out } = await netq('config', 'show', 'server')
     expect(out).toMatch(/^10\.0\.0\.5 +6379 +default +rejected: leaf01 belongs to another agent +\d+s ago$/m)
     expect(out).toMatch(
@@ -310,20 +314,20 @@ describe('netq config show server', () => {
     ],
   ])('explains why acknowledged batches are still spooled (%j)', async (status, message) => {
     installFakeAgent({ ...status, spooledBatches: 2, spooledBytes: 1 })
-    await netq('config', 'start', 'agent')
+    await spawnNetq('config', 'start', 'agent')
     expect((await netq('config', 'show', 'server')).out).toContain(`Spool ${message}\n`)
   })
 
   it('does not report a hang after only a minute without updates', async () => {
     installFakeAgent({ updated: -61_000 })
-    await netq('config', 'start', 'agent')
+    await spawnNetq('config', 'start', 'agent')
     expect((await netq('config', 'show', 'server')).out).not.toContain('may be hung')
   })
 
   it('reports a configuration that is not applied yet, and a hung agent', async () => {
     await netq('config', 'add', 'server', '10.0.0.9')
     installFakeAgent({ updated: -200_000 })
-    await netq('config', 'start', 'agent')
+    await spawnNetq('config', 'start', 'agent')
     const { out } = await netq('config', 'show', 'server')
     expect(out).toContain('10.0.0.9  6379    default  not in use  -\n')
     expect(out).toContain(
@@ -336,7 +340,7 @@ describe('netq config show server', () => {
   it('reports a server list that the cluster supplied', async () => {
     await netq('config', 'add', 'server', ...cluster)
     installFakeAgent({ servers: ['10.0.0.5'] })
-    await netq('config', 'start', 'agent')
+    await spawnNetq('config', 'start', 'agent')
     expect((await netq('config', 'show', 'server')).out).toContain(
       'netq-agent currently uses 10.0.0.5 (connected to 10.0.0.5): this list was learned from the cluster and is also used for queries\n',
     )
@@ -345,11 +349,11 @@ describe('netq config show server', () => {
   it('ignores the status file of an earlier agent', async () => {
     await netq('config', 'add', 'server', '10.0.0.5')
     installFakeAgent({})
-    await netq('config', 'start', 'agent')
-    await netq('config', 'stop', 'agent')
+    await spawnNetq('config', 'start', 'agent')
+    await spawnNetq('config', 'stop', 'agent')
     expect((await netq('config', 'show', 'server')).out).toContain('agent not running')
     installFakeService('netq-agent')
-    await netq('config', 'start', 'agent')
+    await spawnNetq('config', 'start', 'agent')
     expect((await netq('config', 'show', 'server')).out).toContain(
       'unknown: the agent has not reported its status yet',
     )
@@ -367,7 +371,7 @@ describe('netq config show server', () => {
   ])('%j', async (status, cell) => {
     await netq('config', 'add', 'server', '10.0.0.5')
     installFakeAgent(status)
-    await netq('config', 'start', 'agent')
+    await spawnNetq('config', 'start', 'agent')
     expect((await netq('config', 'show', 'server')).out).toContain(`default  ${cell}`)
   })
 })
@@ -375,34 +379,36 @@ describe('netq config show server', () => {
 describe('netq config (start|stop|status|restart) agent', () => {
   it('controls the agent and reports the outcome', async () => {
     installFakeAgent({ since: -65_000, waitingBatches: 1, spooledBatches: 1, spooledBytes: 10 })
-    expect(await netq('config', 'status', 'agent')).toMatchObject({
+    expect(await spawnNetq('config', 'status', 'agent')).toMatchObject({
       status: 1,
       out: 'netq-agent is not running. To start it, run: netq config start agent\n',
     })
-    expect(await netq('config', 'stop', 'agent')).toMatchObject({
+    expect(await spawnNetq('config', 'stop', 'agent')).toMatchObject({
       status: 0,
       out: 'netq-agent is not running.\n',
     })
-    expect(await netq('config', 'restart', 'agent')).toEqual({
+    expect(await spawnNetq('config', 'restart', 'agent')).toEqual({
       status: 0,
       out: 'Restarting netq-agent... Success!\n',
       err: '',
     })
     const pid = (await createSupervisor(paths).running('netq-agent'))?.pid
-    expect((await netq('config', 'start', 'agent')).out).toBe(`netq-agent is already running (pid ${pid}).\n`)
-    expect((await netq('config', 'status', 'agent')).out).toMatch(
+    expect((await spawnNetq('config', 'start', 'agent')).out).toBe(
+      `netq-agent is already running (pid ${pid}).\n`,
+    )
+    expect((await spawnNetq('config', 'status', 'agent')).out).toMatch(
       new RegExp(
         `^netq-agent is running \\(pid ${pid}\\): connected to 10.0.0.5 \\(for 1m:\\d+s\\)\n` +
           'Spool: 1 batch not acknowledged yet, 10 bytes in total\n$',
       ),
     )
-    expect((await netq('config', 'stop', 'agent')).out).toBe('Stopping netq-agent... Success!\n')
-    expect((await netq('config', 'start', 'agent')).out).toBe('Starting netq-agent... Success!\n')
+    expect((await spawnNetq('config', 'stop', 'agent')).out).toBe('Stopping netq-agent... Success!\n')
+    expect((await spawnNetq('config', 'start', 'agent')).out).toBe('Starting netq-agent... Success!\n')
   })
 
   it('reports an agent that exits during startup as failed', async () => {
     installFakeService('netq-agent', 'process.exit(1)')
-    const { status, out, err } = await netq('config', 'restart', 'agent')
+    const { status, out, err } = await spawnNetq('config', 'restart', 'agent')
     expect({ status, out }).toEqual({ status: 1, out: 'Restarting netq-agent... Failed!\n' })
     // Either the supervisor or the startup wait may notice the exit first.
     expect(err).toMatch(/^netq: netq-agent .*exited (immediately|during startup)/)
@@ -411,10 +417,10 @@ describe('netq config (start|stop|status|restart) agent', () => {
 
   it('keeps the running agent if the configuration is invalid', async () => {
     installFakeAgent({})
-    await netq('config', 'start', 'agent')
+    await spawnNetq('config', 'start', 'agent')
     const before = await createSupervisor(paths).running('netq-agent')
     checkout.write('root/etc/netq/netq.yml', 'netq-agent:\n  port: 1\n')
-    const { status, out, err } = await netq('config', 'restart', 'agent')
+    const { status, out, err } = await spawnNetq('config', 'restart', 'agent')
     expect({ status, out }).toEqual({ status: 1, out: '' })
     expect(err).toBe(
       `${paths.netqConfig}, line 2: \`port\` must be an integer from 1025 to 65535\n` +

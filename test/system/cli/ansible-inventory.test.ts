@@ -16,15 +16,24 @@ beforeAll(async () => {
 })
 afterAll(() => store.stop())
 
-/** Runs Debian's ansible-inventory on the files, and imports its output. */
-function importInventory(files: Record<string, string>, { options = [] as string[], map = '' } = {}) {
+/** Ansible takes seconds for a large inventory, which several tests import. */
+const outputs = new Map<string, Buffer>()
+
+/** Runs Debian's ansible-inventory on the files. */
+function listInventory(files: Record<string, string>, options: readonly string[]): Buffer {
   const { root } = store.paths
   for (const [name, text] of Object.entries(files)) writeFileSync(join(root, name), text)
   const args = [...Object.keys(files).flatMap((name) => ['-i', name]), '--list', ...options]
   const env = { PATH: process.env.PATH, HOME: root, LC_ALL: 'C.UTF-8' }
-  const output = execFileSync('ansible-inventory', args, { cwd: root, env, stdio: 'pipe' })
-  writeFileSync(join(root, 'output.json'), output)
-  return store.netq(`import labels ${join(root, 'output.json')}${map && ` map ${map}`}`)
+  return execFileSync('ansible-inventory', args, { cwd: root, env, stdio: 'pipe' })
+}
+
+function importInventory(files: Record<string, string>, { options = [] as string[], map = '' } = {}) {
+  const key = JSON.stringify([files, options])
+  if (!outputs.has(key)) outputs.set(key, listInventory(files, options))
+  const path = join(store.paths.root, 'output.json')
+  writeFileSync(path, outputs.get(key)!)
+  return store.netq(`import labels ${path}${map && ` map ${map}`}`)
 }
 
 async function readLabels(): Promise<string[]> {
