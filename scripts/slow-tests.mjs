@@ -39,7 +39,7 @@ export const SLOW_TESTS_BY_SOURCE = {
   'src/admin/change-gate/': ['system/console/changes'],
   'src/admin/settings/': ['cluster/server/administration', 'cluster/server/configuration'],
   'src/admin/settings/labels/': ['cluster/notifier/labels'],
-  'src/admin/settings/thresholds/': ['cluster/notifier/thresholds'],
+  'src/admin/settings/thresholds/': ['cluster/notifier/validations'],
   'src/agent/': ['system/agent/', 'system/cli/agent-config', 'cluster/server/power-loss'],
   'src/alerts/': NOTIFIER,
   'src/app/': [...FORMATION, 'cluster/server/demo', 'system/agent/relay/'],
@@ -101,7 +101,7 @@ export const SLOW_TESTS_BY_SOURCE = {
   'src/query/trace/': ['system/lab/outages', 'system/lab/fabric'],
   'src/settings/': ['cluster/server/administration', 'cluster/server/read-access', ...QUERIES],
   'src/settings/labels/': ['system/cli/ansible-inventory', 'cluster/notifier/labels'],
-  'src/settings/thresholds/': ['cluster/notifier/thresholds'],
+  'src/settings/thresholds/': ['cluster/notifier/validations'],
   'src/stats/': ['system/stats/'],
   'src/store/': [
     'system/store/',

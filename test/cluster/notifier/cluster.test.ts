@@ -2,105 +2,39 @@ import { once } from 'node:events'
 import { appendFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:https'
 import type { AddressInfo } from 'node:net'
-import { setTimeout as delay } from 'node:timers/promises'
-import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
-import { readSecrets } from '../../../src/base/config/secrets.ts'
+import { afterEach, describe, expect, onTestFinished, test } from 'vitest'
 import { readFileIfExists } from '../../../src/base/platform/files.ts'
 import { readProxyEnvironment } from '../../../src/notifier/proxy-environment.ts'
 import { readNotifierStatus } from '../../../src/notifier/status-file.ts'
-import { READER_USER, REDIS_PORT } from '../../../src/store/client/constants.ts'
-import { buildStoreKeys } from '../../../src/store/client/keys.ts'
-import { TestCluster } from '../../support/cluster.ts'
-import { connect } from '../../support/connection.ts'
 import { FakeNodes } from '../../support/fake-nodes.ts'
 import { createSelfSigned } from '../../support/notifier/certificate.ts'
-import { SECRET, WebhookReceiver } from '../../support/receiver.ts'
+import { NotifyingCluster } from '../../support/notifier/notifying-cluster.ts'
+import { SECRET, type WebhookReceiver } from '../../support/receiver.ts'
 import { until } from '../../support/until.ts'
 
-let cluster: TestCluster
+let cluster: NotifyingCluster
 let receiver: WebhookReceiver
 let nodes: FakeNodes | undefined
 
-beforeEach(async () => {
-  receiver = new WebhookReceiver()
-  await receiver.start()
-})
 afterEach(async () => {
   await nodes?.stop()
   nodes = undefined
   await cluster.end()
-  await receiver.stop()
 })
 
 function startCluster(size: 1 | 3 = 3): Promise<void> {
-  cluster = new TestCluster(size)
-  for (const server of cluster.servers) server.extras = ['netq-notifier']
-  // Without its netqd, the master hands the alerts to the first replica that a test queries.
-  cluster.getServer('ts01').startsNetqdOnDemand = false
+  cluster = new NotifyingCluster(size)
+  receiver = cluster.receiver
   return cluster.form()
 }
 
 const config = (name: string, ...words: string[]) => cluster.netq(name, 'config', 'ts', ...words)
 const fileOf = (name: string) => cluster.getServer(name).paths.netqConfig
 
-async function addWebhook(name: string): Promise<void> {
-  const words = ['add', 'channel', 'webhook', 'hook', 'url', receiver.url, 'secret', SECRET]
-  expect(await cluster.netq(name, ...words)).toMatchObject({ status: 0, err: '' })
-  await waitForConfigText(receiver.url)
-}
-
 async function sendLinkEvents(name: string): Promise<void> {
   const words = ['add', 'filter', 'links', 'rule', 'type', 'Link', 'output', 'hook']
   expect(await cluster.netq(name, ...words)).toMatchObject({ status: 0, err: '' })
-  await waitForConfigText('links')
-}
-
-/** Waits until every server's netq.yml contains the text. */
-async function waitForConfigText(text: string): Promise<void> {
-  for (const server of cluster.servers) {
-    await until(`${server.name} has it in its netq.yml`, () =>
-      (readFileIfExists(server.paths.netqConfig) ?? '').includes(text),
-    )
-  }
-}
-
-/**
- * Waits until the notifier has recorded these servers as ok, because it reports only changes from that
- * baseline.
- */
-async function waitForBaseline(servers: readonly string[]): Promise<void> {
-  const { paths, address } = cluster.getServer('ts01')
-  const secrets = readSecrets(paths)!
-  const login = { username: READER_USER, password: secrets.reader }
-  const redis = await connect({ host: address, port: REDIS_PORT, login })
-  try {
-    await until('the servers were seen', async () => {
-      const rows = await redis.hgetall(buildStoreKeys(secrets.prefix).observed)
-      return servers.every((ip) => /"status":"ok"/.test(rows[`cluster\t${ip}\tserver ${ip}`] ?? ''))
-    })
-  } finally {
-    redis.disconnect()
-  }
-}
-
-const waitForEvent = (what: string, pattern: RegExp) =>
-  until(what, () => receiver.events.some(({ message }) => pattern.test(message)))
-
-/**
- * Checks that the write outage and its recovery, which bypass the log, each appear once in `show
- * notifications`.
- */
-async function expectOutageRecordedOnce(names: readonly string[], recoveryTo: string): Promise<void> {
-  for (const name of names) {
-    await until(`the outage and its recovery are recorded once on ${name}`, async () => {
-      const { out } = await cluster.netq(name, 'show', 'notifications')
-      const count = (to: string, message: string) =>
-        out.match(new RegExp(` ${to} +default +sent .*CLUSTER: ${message}`, 'g'))?.length
-      const counts = [count('hook', 'writes have stopped'), count(recoveryTo, 'writes are taken again')]
-      if (counts.join() !== '1,1') throw new Error(out)
-      return true
-    })
-  }
+  await cluster.waitForConfigText('links')
 }
 
 /**
@@ -137,7 +71,7 @@ async function expectCaFileReplicated(): Promise<void> {
   )
   expect(await add(url, `${url}/second`)).toMatchObject({ status: 0, err: '' })
   rmSync(file)
-  await waitForConfigText(`${url}/second`)
+  await cluster.waitForConfigText(`${url}/second`)
   expect(await cluster.netq('ts03', 'test', 'channel', 'am')).toMatchObject({ status: 0, err: '' })
   expect((await cluster.netq('ts03', 'show', 'channels')).out).toMatch(
     /^am .*token: \(hidden\), ca: CN=Example CA/m,
@@ -149,9 +83,9 @@ async function expectCaFileReplicated(): Promise<void> {
 describe('notifier in a cluster', () => {
   test('loses none of 1,000 events when the master is killed, and repeats at most one batch', async () => {
     await startCluster()
-    await addWebhook('ts02')
+    await cluster.addWebhook('ts02')
     await sendLinkEvents('ts02')
-    await waitForBaseline(cluster.addresses)
+    await cluster.waitForBaseline()
     nodes = await FakeNodes.start(cluster, 10, 100)
     const wanted = new Set<string>()
     for (let i = 0; i < 100; i++) {
@@ -173,7 +107,7 @@ describe('notifier in a cluster', () => {
     expect(receiver.repeats).toBeLessThanOrEqual(500)
     expect(receiver.badSignatures).toBe(0)
     process.stdout.write(`1000 events, master killed: 0 missing, ${receiver.repeats} repeated\n`)
-    await waitForEvent('the failover is reported', /^CLUSTER: the master changed from/)
+    await cluster.waitForEvent('the failover is reported', /^CLUSTER: the master changed from/)
     await until('the log files of the servers have all', () => {
       const log = cluster.servers.map(({ paths }) => readFileIfExists(paths.notifierLog) ?? '').join('')
       return [...wanted].every((subject) => log.includes(` ${subject.replace('Link ', 'LINK: ')}: `))
@@ -182,13 +116,13 @@ describe('notifier in a cluster', () => {
 
   test('shares one configuration, whether edited by command or by hand on any server', async () => {
     await startCluster()
-    await addWebhook('ts02')
+    await cluster.addWebhook('ts02')
     const text = readFileSync(fileOf('ts03'), 'utf8')
     writeFileSync(
       fileOf('ts03'),
       `# by hand\n${text}notifier-filters:\n  - {name: by hand, rule: {type: Fan}, output: [None]}\n`,
     )
-    await waitForConfigText('by hand')
+    await cluster.waitForConfigText('by hand')
     expect(readFileSync(fileOf('ts03'), 'utf8')).toContain('# by hand')
     let shown = await cluster.netq('ts01', 'show', 'channels')
     await until('the notifier has loaded the integration', async () => {
@@ -230,7 +164,7 @@ describe('notifier in a cluster', () => {
 
   test('recovers from a failing receiver, and supports silences, explain and test', async () => {
     await startCluster(1)
-    await addWebhook('ts01')
+    await cluster.addWebhook('ts01')
     await sendLinkEvents('ts01')
     nodes = await FakeNodes.start(cluster, 2, 3)
     receiver.answer = () => 503
@@ -249,7 +183,7 @@ describe('notifier in a cluster', () => {
       return true
     })
     receiver.answer = () => 200
-    await waitForEvent('the event arrives', /^LINK: leaf01 swp1/)
+    await cluster.waitForEvent('the event arrives', /^LINK: leaf01 swp1/)
 
     const silence = await cluster.netq(
       'ts01',
@@ -262,7 +196,7 @@ describe('notifier in a cluster', () => {
       '2h',
     )
     expect(silence.out).toMatch(/^Added silence silence-1: events with hostname leaf02 are not sent until /)
-    await waitForConfigText('silence-1')
+    await cluster.waitForConfigText('silence-1')
     await until('the silence is active', async () => {
       second.set(1, 'down')
       second.set(1, 'up')
@@ -290,7 +224,7 @@ describe('notifier in a cluster', () => {
 
     await cluster.netq('ts01', 'silence', 'leaf01', 'for', '1h')
     first.set(0, 'up')
-    await waitForEvent('the recovery passes the silence', /^LINK: leaf01 swp1: .* to up/)
+    await cluster.waitForEvent('the recovery passes the silence', /^LINK: leaf01 swp1: .* to up/)
     const { out } = await cluster.netq('ts01', 'leaf01', 'show', 'notifications')
     expect(out).toMatch(/^\d+s +hook +links +sent +\d+ +ERROR +LINK: leaf01 swp1/m)
   })
@@ -314,7 +248,7 @@ describe('notifier in a cluster', () => {
     const after = new Date().toISOString()
     await expect.poll(() => show(`web01 show interfaces around ${after}`)).toContain('swp3')
     nodes.nodes[0]!.set(0, 'down')
-    await waitForEvent('the alert arrives', /^ALERT .*web01/)
+    await cluster.waitForEvent('the alert arrives', /^ALERT .*web01/)
     expect(receiver.events.filter(({ type }) => type !== 'Cluster')).toMatchObject([
       {
         hostname: 'web01',
@@ -323,62 +257,9 @@ describe('notifier in a cluster', () => {
     ])
   })
 
-  test('reports a write outage and its recovery once from the master', async () => {
-    await startCluster()
-    await addWebhook('ts01')
-    await waitForBaseline(cluster.addresses)
-    await cluster.getServer('ts02').kill()
-    await cluster.getServer('ts03').kill()
-    await waitForEvent('the outage is reported', /^CLUSTER: writes have stopped/)
-    // After a shorter outage, the recovery waits for 5 minutes.
-    await delay(60_000)
-    await cluster.getServer('ts02').start()
-    await waitForEvent('the recovery is reported', /^CLUSTER: writes are taken again/)
-    expect(receiver.events.filter(({ message }) => /writes have stopped/.test(message))).toHaveLength(1)
-    await expectOutageRecordedOnce(['ts01', 'ts02'], 'hook')
-    await waitForEvent(
-      'the lost server is reported',
-      /^CLUSTER: replica \S+: status changed from ok to unreachable/,
-    )
-  })
-
-  test('a server without cts-auth and Redis reports an outage only once the others stop writing', async () => {
-    await startCluster()
-    await addWebhook('ts01')
-    const { paths, services } = cluster.getServer('ts03')
-    await until('the notifier knows the receiver', () => 'hook' in (readNotifierStatus(paths)?.lanes ?? {}))
-    for (const name of ['cts-auth', 'redis'] as const) await services.stop(name)
-    // Longer than the alarm's delay and a poll.
-    await delay(19_000)
-    expect(receiver.events.filter(({ message }) => /writes have stopped/.test(message))).toEqual([])
-    await Promise.all(['ts01', 'ts02'].map((name) => cluster.getServer(name).kill()))
-    await waitForEvent('the outage is reported', /^CLUSTER: writes have stopped: no master can be found/)
-  })
-
-  test("reports that the master's cts-auth is down, but not its restart", async () => {
-    await startCluster()
-    await addWebhook('ts01')
-    await waitForBaseline(cluster.addresses)
-    const { services } = cluster.getServer('ts01')
-    const listAlarms = () => receiver.events.filter(({ id }) => /^(heartbeat|writes)-/.test(id))
-    await services.stop('cts-auth')
-    await services.start('cts-auth')
-    // Longer than a stale heartbeat, the alarm's delay and a poll.
-    await delay(25_000)
-    expect(listAlarms()).toEqual([])
-    await services.stop('cts-auth')
-    await waitForEvent('the outage is reported', /not evaluated: the master's cts-auth is down/)
-    // After a shorter outage, the recovery waits for 5 minutes.
-    await delay(65_000)
-    await services.start('cts-auth')
-    await waitForEvent('the recovery is reported', /^CLUSTER: the master's cts-auth works again/)
-    const ids = [...new Set(listAlarms().map(({ id }) => id))]
-    expect(ids).toEqual([expect.stringMatching(/^heartbeat-\d+$/), `${ids[0]}-end`])
-  }, 240_000)
-
   test('reports a write outage when every Redis hangs', async () => {
     await startCluster()
-    await addWebhook('ts01')
+    await cluster.addWebhook('ts01')
     await until('all notifiers know the receiver', () =>
       cluster.servers.every(({ paths }) => 'hook' in (readNotifierStatus(paths)?.lanes ?? {})),
     )
@@ -386,7 +267,7 @@ describe('notifier in a cluster', () => {
     const hung = stores.map((store) => store!.pid)
     for (const pid of hung) process.kill(pid, 'SIGSTOP')
     try {
-      await waitForEvent(
+      await cluster.waitForEvent(
         'the outage is reported',
         /^CLUSTER: writes have stopped: the cluster has no master, or the master is not responding/,
       )
@@ -394,6 +275,6 @@ describe('notifier in a cluster', () => {
       for (const pid of hung) process.kill(pid, 'SIGCONT')
     }
     // Only the log gets the recovery of a brief outage at once.
-    await expectOutageRecordedOnce(['ts01', 'ts02', 'ts03'], 'syslog')
+    await cluster.expectOutageRecordedOnce(['ts01', 'ts02', 'ts03'], 'syslog')
   })
 })

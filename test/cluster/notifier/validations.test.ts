@@ -1,65 +1,56 @@
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { expectSuccess } from '../../../lab/cluster/form.ts'
 import { createLabAgent } from '../../../lab/cluster/synthetic-agent.ts'
 import { withBuiltinValidations } from '../../../src/settings/validations/schema.ts'
-import type { Row } from '../../../src/tables/core/table.ts'
+import type { Row, Table } from '../../../src/tables/core/table.ts'
 import { ntpTable } from '../../../src/tables/host/ntp.ts'
+import { sensorsTable } from '../../../src/tables/host/sensors.ts'
 import { runOn } from '../../support/backups.ts'
-import { TestCluster } from '../../support/cluster.ts'
 import { hangDirectory } from '../../support/hanging-share.ts'
+import { NotifyingCluster } from '../../support/notifier/notifying-cluster.ts'
 import { SECRET, WebhookReceiver } from '../../support/receiver.ts'
 import { until } from '../../support/until.ts'
 
-let cluster: TestCluster
+/** The host whose sensor fails. The validation does not cover it. */
+const SENSOR_HOST = 'spine01'
+
+let cluster: NotifyingCluster
 let receiver: WebhookReceiver
-let node: ReturnType<typeof createLabAgent> | undefined
-/** Sets the NTP sync state that leaf01's agent reports. */
-let inSync: (is: boolean) => void
 
-beforeEach(async () => {
-  cluster = new TestCluster()
-  for (const server of cluster.servers) {
-    server.extras = ['netq-notifier']
-    server.startsNetqdOnDemand = false
-  }
-  receiver = new WebhookReceiver()
-  await receiver.start()
-})
-afterEach(async () => {
-  await node?.stop()
-  await cluster.end()
-  await receiver.stop()
-})
+async function startCluster(): Promise<void> {
+  cluster = new NotifyingCluster()
+  receiver = cluster.receiver
+  for (const server of cluster.servers) server.startsNetqdOnDemand = false
+  await cluster.form()
+  await cluster.addWebhook('ts02')
+}
 
-/** Starts an agent that reports only the NTP table. */
-function startNode(): void {
-  node = createLabAgent({
-    host: 'leaf01',
-    root: join(cluster.folder, 'agents', 'leaf01'),
+/** Runs an agent that reports only one row, until the test ends. Returns a function that changes the row. */
+function startNode(host: string, table: Table, row: Row): (changes: Row) => void {
+  let readAll = () => {}
+  const node = createLabAgent({
+    host,
+    root: join(cluster.folder, 'agents', host),
     heartbeatMs: 1000,
     observer: {},
-    servers: cluster.addresses.slice(0, 3),
+    servers: cluster.addresses,
     createSource: ({ onRows }) => {
-      let ntpSync = 'yes'
-      const readAll = () => {
-        const known: Row = { ntpSync, ntpApp: 'chrony' }
-        onRows(ntpTable, [Object.fromEntries(ntpTable.fields.map((field) => [field, known[field] ?? null]))])
-      }
-      inSync = (is) => {
-        ntpSync = is ? 'yes' : 'no'
-        readAll()
-      }
+      readAll = () =>
+        onRows(table, [Object.fromEntries(table.fields.map((field) => [field, row[field] ?? null]))])
       return { readAll, start: readAll, stop: async () => {} }
     },
   })
   node.start()
+  onTestFinished(() => node.stop())
+  return (changes) => {
+    row = { ...row, ...changes }
+    readAll()
+  }
 }
 
-async function addWebhook(): Promise<void> {
-  const hook = ['add', 'channel', 'webhook', 'hook', 'url', receiver.url, 'secret', SECRET]
-  expect(await cluster.netq('ts02', ...hook)).toMatchObject({ status: 0 })
-}
+const run = (line: string) => expectSuccess(cluster.netq('ts02', ...line.split(' ')))
 
 /** Waits until `netq show validation watch` on this server has the verdict, and returns the result. */
 async function shows(name: string, verdict: string, after = 0): Promise<Record<string, unknown>> {
@@ -73,16 +64,17 @@ async function shows(name: string, verdict: string, after = 0): Promise<Record<s
   return found
 }
 
-/** The alerts and the validation events that the receiver got. */
+/** The validation events that the receiver got, and the alerts other than that of the check of the sensors. */
 const listFaults = () =>
-  receiver.events.flatMap(({ type, recovers }) =>
-    type === 'Alert' || type === 'Validation' ? `${type} ${recovers ? 'ends' : 'begins'}` : [],
+  receiver.events.flatMap(({ type, hostname, recovers }) =>
+    (type === 'Alert' && hostname !== SENSOR_HOST) || type === 'Validation'
+      ? `${type} ${recovers ? 'ends' : 'begins'}`
+      : [],
   )
 
-test('a validation keeps its failure across a failover, and only the alert is sent', async () => {
-  await cluster.form()
-  await addWebhook()
-  startNode()
+/** Makes a validation fail. Returns the rest of its test, which follows the failover. */
+async function failValidation(): Promise<() => Promise<void>> {
+  const report = startNode('leaf01', ntpTable, { ntpSync: 'yes', ntpApp: 'chrony' })
   const add = 'add validation watch type ntp every 5m hostnames leaf*'.split(' ')
   expect(await cluster.netq('ts02', ...add)).toMatchObject({
     status: 0,
@@ -95,59 +87,102 @@ test('a validation keeps its failure across a failover, and only the alert is se
     failingSince: null,
   })
 
-  inSync(false)
+  report({ ntpSync: 'no' })
   const failing = await shows('ts02', 'failed')
   expect(failing).toMatchObject({ judged: 1, failed: 1, first: 'leaf01 chrony: the clock is not in sync' })
   // Wait for the record to replicate, or the next master would notify again.
   await until('the notification is recorded on the replicas', async () => {
     for (const name of ['ts02', 'ts03'])
-      expect((await cluster.netq(name, 'show', 'notifications')).out).toMatch(/ hook +default +sent .*ALERT/)
+      expect((await cluster.netq(name, 'show', 'notifications')).out).toMatch(
+        / hook +default +sent .*ALERT.*leaf01/,
+      )
     return true
   })
-  await cluster.servers[0]!.kill()
-  const later = await shows('ts02', 'failed', Date.now() / 1000)
-  expect(later.failingSince).toBe(failing.failingSince)
-  inSync(true)
-  await shows('ts03', 'passed')
-  await until('the recovery is reported', () => listFaults().length > 1)
-  expect(listFaults()).toEqual(['Alert begins', 'Alert ends'])
-})
+  return async () => {
+    const later = await shows('ts02', 'failed', Date.now() / 1000)
+    expect(later.failingSince).toBe(failing.failingSince)
+    report({ ntpSync: 'yes' })
+    await shows('ts03', 'passed')
+    await until('the recovery is reported', () => listFaults().length > 1)
+    expect(listFaults()).toEqual(['Alert begins', 'Alert ends'])
+  }
+}
 
-test('built-in validations have results without notifications, and each server checks its peers', async () => {
-  await cluster.form()
-  await addWebhook()
-  for (const { name } of cluster.servers)
-    await until(`${name} checks all three servers`, async () => {
-      const { out } = await cluster.netq(name, 'check', 'cluster', 'include', '0,2,4', 'json')
-      const { verdict, summary } = JSON.parse(out)
-      expect([verdict, summary.totalServerCount], out).toEqual(['passed', 3])
+/** Breaches a threshold that has its own channel. Returns the rest of its test, which follows the failover. */
+async function breachThreshold(): Promise<() => Promise<void>> {
+  const chosen = new WebhookReceiver()
+  await chosen.start()
+  onTestFinished(() => chosen.stop())
+  // A rule reaches the channel that it names, whatever that channel's severity.
+  const channel = ['webhook', 'chosen', 'url', chosen.url, 'secret', SECRET, 'severity', 'CRITICAL']
+  await expectSuccess(cluster.netq('ts02', 'add', 'channel', ...channel))
+  const report = startNode(SENSOR_HOST, sensorsTable, { type: 'psu', name: 'psu1', state: 'bad' })
+  await run('add tca event_id TCA_SENSOR_STATE severity error channel chosen')
+
+  const listAlerts = ({ events }: WebhookReceiver) =>
+    events.filter(({ message }) => message.includes('sensor state became bad'))
+  await until('the alert is sent', () => listAlerts(chosen).length > 0)
+  await until('the notification is recorded on the replicas', async () =>
+    / chosen .*sensor state became/.test(await run('show notifications')),
+  )
+  return async () => {
+    await until('the new master has the rule and its data', async () => {
+      await run('add tca tca_id TCA_SENSOR_STATE_1 scope spine*')
+      return /TCA_SENSOR_STATE_1 .* 1 sensor/.test(await run('show tca'))
+    })
+    expect(await run('show alerts')).toMatch(/firing .*sensor state became bad/)
+    report({ state: 'ok' })
+    await until('the resolution is sent', () => listAlerts(chosen).length > 1)
+    expect(listAlerts(chosen).map(({ severity }) => severity)).toEqual(['ERROR', 'INFO'])
+    expect(listAlerts(receiver)).toEqual([])
+  }
+}
+
+describe('on one cluster', () => {
+  beforeAll(startCluster)
+  afterAll(() => cluster.end())
+
+  test('built-in validations have results without notifications, and each server checks its peers', async () => {
+    for (const { name } of cluster.servers)
+      await until(`${name} checks all three servers`, async () => {
+        const { out } = await cluster.netq(name, 'check', 'cluster', 'include', '0,2,4', 'json')
+        const { verdict, summary } = JSON.parse(out)
+        expect([verdict, summary.totalServerCount], out).toEqual(['passed', 3])
+        return true
+      })
+
+    const addTrace = 'add trace name web 10.0.0.5 from leaf01 interval 5m'.split(' ')
+    expect(await cluster.netq('ts02', ...addTrace)).toMatchObject({ status: 0 })
+    await until('all validations have a result', async () => {
+      const { out } = await cluster.netq('ts02', 'show', 'validation', 'json')
+      const { validation } = JSON.parse(out) as { validation: { time: number | null }[] }
+      expect(
+        validation.filter(({ time }) => time !== null),
+        out,
+      ).toHaveLength(withBuiltinValidations([]).length + 1)
+      expect((await cluster.netq('ts02', 'show', 'validation', 'upkeep')).out).toMatch(
+        /^upkeep +cluster +unknown .* first backup has not run yet$/m,
+      )
+      expect((await cluster.netq('ts02', 'show', 'trace', 'summary')).out).toMatch(
+        /-\nweb +trace +unknown .*leaf01.*\n$/,
+      )
       return true
     })
-
-  const addTrace = 'add trace name web 10.0.0.5 from leaf01 interval 5m'.split(' ')
-  expect(await cluster.netq('ts02', ...addTrace)).toMatchObject({ status: 0 })
-  await until('all validations have a result', async () => {
-    const { out } = await cluster.netq('ts02', 'show', 'validation', 'json')
-    const { validation } = JSON.parse(out) as { validation: { time: number | null }[] }
-    expect(
-      validation.filter(({ time }) => time !== null),
-      out,
-    ).toHaveLength(withBuiltinValidations([]).length + 1)
-    expect((await cluster.netq('ts02', 'show', 'validation', 'upkeep')).out).toMatch(
-      /^upkeep +cluster +unknown .* first backup has not run yet$/m,
-    )
-    expect((await cluster.netq('ts02', 'show', 'trace', 'summary')).out).toMatch(
-      /-\nweb +trace +unknown .*leaf01.*\n$/,
-    )
-    return true
+    expect(await cluster.netq('ts02', 'del', 'trace', 'web')).toMatchObject({ status: 0 })
+    expect(listFaults()).toEqual([])
   })
-  expect(await cluster.netq('ts02', 'del', 'trace', 'web')).toMatchObject({ status: 0 })
-  expect(listFaults()).toEqual([])
+
+  // Side by side, because an alert waits 10 s before it fires, and again before it resolves.
+  test('a validation and a threshold each notify once, and once when they resolve after a failover', async () => {
+    const remainders = await Promise.all([failValidation(), breachThreshold()])
+    await cluster.servers[0]!.kill()
+    await Promise.all(remainders.map((finish) => finish()))
+  })
 })
 
 test('a backup directory that hangs on every server costs the backups and one alert', async () => {
-  await cluster.form()
-  await addWebhook()
+  onTestFinished(() => cluster.end())
+  await startCluster()
   const { paths } = cluster.getServer('ts02')
   const uncoverAll = cluster.servers.map((server) => hangDirectory(server.paths.olderBackups))
   const hanging = `the backup directory ${paths.olderBackups} does not respond`
@@ -159,8 +194,8 @@ test('a backup directory that hangs on every server costs the backups and one al
     await cluster.waitForAgreement(cluster.servers.map(({ name }) => name))
   }
   const commands = ['show backups', 'backup', 'restore a.gz yes']
-  const run = (command: string) => cluster.netq('ts02', 'config', 'ts', ...command.split(' '))
-  for (const { out, err, status } of await Promise.all(commands.map(run))) {
+  const runTs = (command: string) => cluster.netq('ts02', 'config', 'ts', ...command.split(' '))
+  for (const { out, err, status } of await Promise.all(commands.map(runTs))) {
     expect(out + err).toContain(`${hanging}. Nothing was changed.`)
     expect(status).not.toBe(0)
   }
