@@ -11,6 +11,14 @@ export const CHROMIUM = '/usr/bin/chromium-headless-shell'
 const TIMEOUT_MS = 120_000
 /** The weight of three services. */
 const BROWSER_NICE = '-5'
+/** Drawing and networking run in the main process, which saves a tenth of the CPU time. */
+const BROWSER_ARGS = [
+  '--disable-gpu',
+  '--disable-software-rasterizer',
+  '--in-process-gpu',
+  // This replaces the list of Playwright, which needs the second feature for screenshots.
+  '--enable-features=NetworkServiceInProcess2,CDPScreenshotNewSurface',
+]
 
 /**
  * @param folder the browser's home and temporary directory
@@ -25,7 +33,7 @@ export async function openBrowser(folder: string, inside?: readonly string[]): P
     executablePath: inside ? wrapper : CHROMIUM,
     timeout: TIMEOUT_MS,
     env: { ...process.env, HOME: folder, TMPDIR: folder },
-    args: ['--disable-gpu', '--disable-dev-shm-usage'],
+    args: BROWSER_ARGS,
   })
   await raiseCpuWeight(browser)
   return browser
@@ -43,8 +51,14 @@ async function raiseCpuWeight(browser: Browser): Promise<void> {
   if (main) await writeFile(`/proc/${main.id}/autogroup`, BROWSER_NICE).catch(() => {})
 }
 
-/** Opens a page in a new browser context, and collects its script errors and CSP violations. */
-export async function openPage(browser: Browser, address: string): Promise<{ page: Page; errors: string[] }> {
+export interface WatchedPage {
+  readonly page: Page
+  /** The page's script errors and CSP violations. */
+  readonly errors: string[]
+}
+
+/** Opens a blank page in a new browser context, whose relative URLs lead to `address`. */
+export async function openBlankPage(browser: Browser, address: string): Promise<WatchedPage> {
   const context = await browser.newContext({ ignoreHTTPSErrors: true, baseURL: address })
   context.setDefaultTimeout(TIMEOUT_MS)
   const page = await context.newPage()
@@ -53,8 +67,14 @@ export async function openPage(browser: Browser, address: string): Promise<{ pag
   page.on('console', (message) => {
     if (/Content Security Policy|Trusted(HTML|Type|Script)/.test(message.text())) errors.push(message.text())
   })
-  await page.goto('/')
   return { page, errors }
+}
+
+/** Opens a page of the console in a new browser context. */
+export async function openPage(browser: Browser, address: string, path = '/'): Promise<WatchedPage> {
+  const opened = await openBlankPage(browser, address)
+  await opened.page.goto(path)
+  return opened
 }
 
 export async function logIn(page: Page, user: string, password: string): Promise<void> {

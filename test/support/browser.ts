@@ -28,20 +28,21 @@ const AXE_SCRIPT = createRequire(import.meta.url).resolve('axe-core/axe.min.js')
 /** A violation has the impact of its rule, so the rules of a lower impact need not run. */
 const RUN_AXE = `axe.run({
   resultTypes: ['violations'],
+  selectors: false,
   rules: Object.fromEntries(
     axe._audit.rules
       .filter(({ impact }) => impact === 'minor' || impact === 'moderate')
       .map(({ id }) => [id, { enabled: false }]),
   ),
-})`
+}).then(({ violations }) => violations)`
 
 /** Lists the serious and critical accessibility violations that axe finds on the page. */
 export async function findA11yViolations(page: Page): Promise<string[]> {
   // The loading indicator has low contrast while it fades in.
   await page.locator('.loading').first().waitFor({ state: 'detached' })
   if (!(await page.evaluate('"axe" in window'))) await page.evaluate(readFileSync(AXE_SCRIPT, 'utf8'))
-  const results = (await page.evaluate(RUN_AXE)) as AxeResults
-  return results.violations
+  const violations = (await page.evaluate(RUN_AXE)) as AxeResults['violations']
+  return violations
     .filter(({ impact }) => impact === 'serious' || impact === 'critical')
     .map(({ id, nodes }) => `${id}: ${nodes.map(({ html, failureSummary }) => `${html} ${failureSummary}`)}`)
 }

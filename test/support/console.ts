@@ -4,7 +4,7 @@ import { onTestFinished } from 'vitest'
 import { installFakePam, PASSWORD } from '../../lab/cluster/fake-pam.ts'
 import type { LabServer } from '../../lab/cluster/server.ts'
 import { createLabAgent } from '../../lab/cluster/synthetic-agent.ts'
-import { goToPage, logIn, openBrowser, openPage } from '../../lab/util/browser.ts'
+import { logIn, openBrowser, openPage, type WatchedPage } from '../../lab/util/browser.ts'
 import { CONSOLE_PORT } from '../../src/protocol/console/console-api.ts'
 import type { Row, Table } from '../../src/tables/core/table.ts'
 import { diagnosePage, hasBrowser } from './browser.ts'
@@ -67,8 +67,8 @@ export class TestConsoles {
   }
 
   /** Opens the server's console until the test ends, and collects the page's errors. */
-  async open(server: LabServer): Promise<{ page: Page; errors: string[] }> {
-    const opened = await openPage(this.browser!, toConsoleUrl(server))
+  async open(server: LabServer, path = '/'): Promise<WatchedPage> {
+    const opened = await openPage(this.browser!, toConsoleUrl(server), path)
     // Close the page, because it polls every second.
     onTestFinished(async ({ task }) => {
       const [error] = task.result?.errors ?? []
@@ -78,11 +78,11 @@ export class TestConsoles {
     return opened
   }
 
-  /** Opens the server's console, logs in and goes to the Cluster page. */
-  async openLoggedIn(server: LabServer, user = 'root'): Promise<{ page: Page; errors: string[] }> {
-    const opened = await this.open(server)
+  /** Opens a page of the server's console, and logs in. */
+  async openLoggedIn(server: LabServer, { user = 'root', path = '/cluster' } = {}): Promise<WatchedPage> {
+    const opened = await this.open(server, path)
     await logIn(opened.page, user, PASSWORD)
-    await goToPage(opened.page, 'Cluster')
+    await opened.page.getByRole('button', { name: 'Log out' }).waitFor()
     return opened
   }
 }

@@ -1,5 +1,12 @@
 export const click = (page, name) => page.getByRole('button', { name, exact: true }).click()
 
+/** Finds the mark that gives the state of a step of the setup. */
+export const findSetupMark = (page, step, name) =>
+  page
+    .getByRole('listitem')
+    .filter({ has: page.locator('strong', { hasText: step }) })
+    .getByRole('img', { name, exact: true })
+
 /** Fills and saves a form under Settings in the console. */
 export async function submitSetting(page, section, button, fields) {
   await page

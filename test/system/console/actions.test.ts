@@ -9,6 +9,7 @@ import { ntpTable } from '../../../src/tables/host/ntp.ts'
 import { listPrivilegedRoutes } from '../../support/access-table.ts'
 import { findA11yViolations, needsBrowser } from '../../support/browser.ts'
 import { readServerCards, TestConsoles, toConsoleUrl } from '../../support/console.ts'
+import { findSetupMark } from '../../support/settings-form.ts'
 import { until } from '../../support/until.ts'
 
 const consoles = new TestConsoles()
@@ -83,7 +84,7 @@ it('switches the master over from a server card, and all consoles show the new r
 it('shows a preview and asks for confirmation before an irreversible action', async () => {
   const [, server] = await getServersByRole()
   consoles.startAgent('leaf01', ntpTable, [{ ntpApp: 'chrony', ntpSync: 'no' }])
-  const { page } = await consoles.openLoggedIn(server)
+  const { page } = await consoles.openLoggedIn(server, { path: '/terminal' })
   // The page fetches only once, so wait for the failure itself: a host without data is listed too.
   await until('the check has failed', async () => {
     const response = await page.request.get('/api/v1/check-ntp')
@@ -122,9 +123,16 @@ it('shows a preview and asks for confirmation before an irreversible action', as
   await rebuilding.getByText('Done', { exact: true }).waitFor()
 })
 
+it('shows in the setup that the cluster is formed', async () => {
+  const { page, errors } = await consoles.openLoggedIn(await consoles.cluster.master(), { path: '/settings' })
+  await findSetupMark(page, 'Grow to three servers', 'Done').waitFor()
+  expect(await page.getByText('Form a cluster').count()).toBe(0)
+  expect(errors).toEqual([])
+})
+
 it('rejects every change from a read-only user, on every route', async () => {
   const [, server] = await getServersByRole()
-  const { page } = await consoles.openLoggedIn(server, 'nobody')
+  const { page } = await consoles.openLoggedIn(server, { user: 'nobody' })
   await page.getByText(/^nobody has read-only access\. To make changes, log in/).waitFor()
   expect(await page.getByRole('button', { name: /^Switch over / }).count()).toBe(0)
   expect(await findA11yViolations(page)).toEqual([])
@@ -157,7 +165,7 @@ it('rejects every change from a read-only user, on every route', async () => {
 
 it('accepts commands only from its own origin and from logged-in users', async () => {
   const [master, server] = await getServersByRole()
-  const { page } = await consoles.openLoggedIn(server)
+  const { page } = await consoles.openLoggedIn(server, { path: '/terminal' })
   const words = ['config', 'ts', 'step-down']
   expect((await postCommand(page, words, { origin: 'https://elsewhere.example' })).status).toBe(403)
   expect((await postCommand(page, words, { origin: toConsoleUrl(master) })).status).toBe(403)
@@ -174,8 +182,7 @@ it('accepts commands only from its own origin and from logged-in users', async (
 
 it('has a terminal that runs only netq commands, with completion', async () => {
   const [, server] = await getServersByRole()
-  const { page, errors } = await consoles.openLoggedIn(server)
-  await goToPage(page, 'Terminal')
+  const { page, errors } = await consoles.openLoggedIn(server, { path: '/terminal' })
   const line = page.getByLabel('netq', { exact: true })
   const last = page.locator('.terminal pre').last()
   const enter = async (typed: string) => {

@@ -59,8 +59,7 @@ it('runs a change through the REST API, and shows its report in the console', as
   const { out, status } = await netq('ts03', 'change end rack junit')
   expect([status, parseJunit(out)['rack: Other differences']]).toEqual([1, 'Failure: 1 failed'])
 
-  const { page, errors } = await consoles.openLoggedIn(await consoles.cluster.master())
-  await page.goto('/compare')
+  const { page, errors } = await consoles.openLoggedIn(await consoles.cluster.master(), { path: '/compare' })
   await page.getByRole('main').getByRole('link', { name: 'Planned changes' }).click()
   await page.getByText('<b>new rack</b>').waitFor()
   await page.getByRole('link', { name: 'rack', exact: true }).click()
@@ -84,8 +83,7 @@ it('runs a change through the REST API, and shows its report in the console', as
 })
 
 it('begins a change in a form, and asks for the outages of one host', async () => {
-  const { page } = await consoles.openLoggedIn(await consoles.cluster.master())
-  await page.goto('/changes')
+  const { page } = await consoles.openLoggedIn(await consoles.cluster.master(), { path: '/changes' })
   // The form takes the focus before the next key can arrive, and so never from one of its own fields.
   const focused = await page.getByRole('button', { name: 'Begin a change' }).evaluate(async (button) => {
     await new Promise((resolve) => {

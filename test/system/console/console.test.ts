@@ -358,7 +358,7 @@ it('escapes network data in tables, CSV and SQL results, and shows check results
   await until('the server has them', async () =>
     (await consoles.cluster.netq(server.name, 'leaf01', 'show', 'interfaces', 'count')).out.endsWith(': 3\n'),
   )
-  const { page, errors } = await consoles.openLoggedIn(server)
+  const { page, errors } = await consoles.openLoggedIn(server, { path: '/terminal' })
   await goToPage(page, 'Tables')
   await page.getByRole('cell', { name: 'leaf01' }).waitFor()
   expect(await findA11yViolations(page)).toEqual([])

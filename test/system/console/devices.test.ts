@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import type { Browser } from 'playwright-core'
 import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest'
-import { openBrowser, openPage } from '../../../lab/util/browser.ts'
+import { openBlankPage, openBrowser } from '../../../lab/util/browser.ts'
 import { findA11yViolations, hasBrowser, needsBrowser } from '../../support/browser.ts'
 import { HOUR, NOW } from '../../support/query/fake-reader.ts'
 import { buildInterfaceSample, createFakeSamples } from '../../support/query/fake-samples.ts'
@@ -34,7 +34,7 @@ afterAll(async () => {
 })
 
 it('marks polled devices, with their states and what they do not provide', async () => {
-  const { page, errors } = await openPage(browser, synthetic.address)
+  const { page, errors } = await openBlankPage(browser, synthetic.address)
   onTestFinished(() => page.context().close())
   await page.clock.setFixedTime(NOW)
   await page.goto('/node?hostname=spine01')

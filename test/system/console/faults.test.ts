@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest'
-import { openBrowser, openPage } from '../../../lab/util/browser.ts'
+import { openBlankPage, openBrowser } from '../../../lab/util/browser.ts'
 import { ALERT_KEY_PREFIX, type StoredAlert } from '../../../src/protocol/alerts/alert.ts'
 import { createEvaluation } from '../../support/api-alerts.ts'
 import { findA11yViolations, hasBrowser, needsBrowser } from '../../support/browser.ts'
@@ -61,7 +61,7 @@ afterAll(async () => {
 })
 
 async function visit(path: string): Promise<Page> {
-  const { page, errors } = await openPage(browser, synthetic.address)
+  const { page, errors } = await openBlankPage(browser, synthetic.address)
   onTestFinished(async () => {
     expect(errors).toEqual([])
     await page.context().close()

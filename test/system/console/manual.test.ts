@@ -2,7 +2,7 @@ import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
-import { openBrowser, openPage } from '../../../lab/util/browser.ts'
+import { openBlankPage, openBrowser } from '../../../lab/util/browser.ts'
 import { GUIDES_BY_PAGE, QUERIES_BY_GUIDE } from '../../../web/lib/help.ts'
 import { needsBrowser } from '../../support/browser.ts'
 import { SyntheticConsole, SyntheticFabric } from './synthetic-console.ts'
@@ -76,7 +76,7 @@ it('opens from the console, and has search and a dark mode under its security po
   needsBrowser()
   const browser = await openBrowser(join(synthetic.directory, 'browser'))
   onTestFinished(() => browser.close())
-  const { page, errors } = await openPage(browser, synthetic.address)
+  const { page, errors } = await openBlankPage(browser, synthetic.address)
   const origins = new Set<string>()
   page.context().on('request', (request) => origins.add(new URL(request.url()).origin))
   await page.goto('/validation/mtu')

@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import type { Browser } from 'playwright-core'
 import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest'
-import { openBrowser, openPage } from '../../../lab/util/browser.ts'
+import { openBlankPage, openBrowser } from '../../../lab/util/browser.ts'
 import { findA11yViolations, hasBrowser, needsBrowser } from '../../support/browser.ts'
 import { SyntheticConsole, SyntheticFabric } from './synthetic-console.ts'
 
@@ -45,7 +45,7 @@ afterAll(async () => {
 })
 
 async function openConsole() {
-  const { page, errors } = await openPage(browser, synthetic.address)
+  const { page, errors } = await openBlankPage(browser, synthetic.address)
   onTestFinished(() => page.context().close())
   return { page, errors, navigation: page.getByRole('navigation', { name: 'Pages' }) }
 }
@@ -71,6 +71,7 @@ it('every released URL opens its page, under one of six questions', async () => 
 
 it('a phone has every page in a menu, which closes after a choice or with Escape', async () => {
   const { page, errors, navigation } = await openConsole()
+  await page.goto('/')
   await page.setViewportSize({ width: 390, height: 844 })
   const menu = navigation.getByRole('button', { name: 'Menu' })
   const listLinks = () => navigation.getByRole('link').allTextContents()

@@ -2,7 +2,7 @@ import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest'
-import { goToPage, openBrowser, openPage } from '../../../lab/util/browser.ts'
+import { goToPage, openBlankPage, openBrowser } from '../../../lab/util/browser.ts'
 import { findA11yViolations, hasBrowser, needsBrowser } from '../../support/browser.ts'
 import { HOUR, NOW, SECOND } from '../../support/query/fake-reader.ts'
 import { BEGIN, buildEcmpNetwork, SyntheticConsole, SyntheticFabric } from './synthetic-console.ts'
@@ -35,7 +35,7 @@ afterAll(async () => {
 
 /** Opens a page with the clock fixed at NOW, and asserts at the end of the test that it logged no errors. */
 async function visit(path: string): Promise<Page> {
-  const { page, errors } = await openPage(browser, synthetic.address)
+  const { page, errors } = await openBlankPage(browser, synthetic.address)
   onTestFinished(async () => {
     expect(errors).toEqual([])
     await page.context().close()
@@ -79,7 +79,7 @@ it('draws switches that have no servers', async () => {
 })
 
 it('contains a rendering error to the page that threw it', async () => {
-  const { page } = await openPage(browser, synthetic.address)
+  const { page } = await openBlankPage(browser, synthetic.address)
   onTestFinished(() => page.context().close())
   await page.addInitScript('delete window.ResizeObserver')
   await page.goto('/topology')
@@ -237,7 +237,7 @@ it('qualifies "no differences" if a host was unresponsive', async () => {
 })
 
 it('updates a table while its tab is visible, keeps what is typed, and marks old data', async () => {
-  const { page } = await openPage(browser, synthetic.address)
+  const { page } = await openBlankPage(browser, synthetic.address)
   onTestFinished(() => page.context().close())
   await page.clock.install({ time: NOW })
   await page.goto('/network/bgp?sort=state')

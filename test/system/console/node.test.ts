@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest'
-import { openBrowser, openPage } from '../../../lab/util/browser.ts'
+import { openBlankPage, openBrowser } from '../../../lab/util/browser.ts'
 import type { HostGaugeSample } from '../../../src/stats/gauge-store.ts'
 import { InfluxStore } from '../../../src/stats/influx/store.ts'
 import { findA11yViolations, hasBrowser, needsBrowser } from '../../support/browser.ts'
@@ -43,7 +43,7 @@ afterAll(async () => {
 
 /** Opens a page with the clock fixed at NOW, and records the queries that it sends. */
 async function openConsole() {
-  const { page, errors } = await openPage(browser, synthetic.address)
+  const { page, errors } = await openBlankPage(browser, synthetic.address)
   onTestFinished(() => page.context().close())
   await page.clock.setFixedTime(NOW)
   const queries: URL[] = []

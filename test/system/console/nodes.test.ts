@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest'
-import { openBrowser, openPage } from '../../../lab/util/browser.ts'
+import { openBlankPage, openBrowser } from '../../../lab/util/browser.ts'
 import { ALERT_KEY_PREFIX } from '../../../src/protocol/alerts/alert.ts'
 import { createAlert, createEvaluation } from '../../support/api-alerts.ts'
 import { findA11yViolations, hasBrowser, needsBrowser } from '../../support/browser.ts'
@@ -63,7 +63,7 @@ afterAll(async () => {
 
 /** Opens a page on which the alerts are fully evaluated. */
 async function openConsole() {
-  const { page, errors } = await openPage(browser, synthetic.address)
+  const { page, errors } = await openBlankPage(browser, synthetic.address)
   onTestFinished(() => page.context().close())
   const { alerts } = await (await page.request.get('/api/v1/alerts?all=true')).json()
   await page.route('**/api/v1/alerts?all=true', (route) =>

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest'
-import { openBrowser, openPage } from '../../../lab/util/browser.ts'
+import { openBlankPage, openBrowser } from '../../../lab/util/browser.ts'
 import { ALERT_KEY_PREFIX } from '../../../src/protocol/alerts/alert.ts'
 import { createEvaluation } from '../../support/api-alerts.ts'
 import { findA11yViolations, hasBrowser, needsBrowser } from '../../support/browser.ts'
@@ -68,8 +68,8 @@ afterAll(async () => {
   synthetic?.close()
 })
 
-async function openOverview(): Promise<{ page: Page; errors: string[] }> {
-  const opened = await openPage(browser, synthetic.address)
+async function openConsole(): Promise<{ page: Page; errors: string[] }> {
+  const opened = await openBlankPage(browser, synthetic.address)
   onTestFinished(() => opened.page.context().close())
   return opened
 }
@@ -85,7 +85,8 @@ it('the files of the first view leave 80 of its 150 KB for data', () => {
 })
 
 it('leads from the landing page to the cause, and reports a failed acknowledgment', async () => {
-  const { page, errors } = await openOverview()
+  const { page, errors } = await openConsole()
+  await page.goto('/')
   await waitForVerdict(page, '59 alerts firing')
   const alerts = page.getByRole('list', { name: 'Alerts' }).getByRole('listitem')
   expect(await alerts.count()).toBe(6)
@@ -126,7 +127,8 @@ it('leads from the landing page to the cause, and reports a failed acknowledgmen
 })
 
 it('folds related conditions, asks before accepting, and lists past alerts on the node', async () => {
-  const { page, errors } = await openOverview()
+  const { page, errors } = await openConsole()
+  await page.goto('/')
   await page.getByRole('link', { name: 'Fault 58' }).click()
   const rows = page.getByRole('list', { name: 'Conditions' }).getByRole('listitem')
   await expect.poll(() => rows.count()).toBe(1)
@@ -147,7 +149,7 @@ it('folds related conditions, asks before accepting, and lists past alerts on th
 })
 
 it('finds a resolved alert in the history, links to its time, and offers a read-only user no button', async () => {
-  const { page } = await openOverview()
+  const { page } = await openConsole()
   await page.route('**/console/session', (route) =>
     route.fulfill({ json: { user: 'bob', administers: false, role: 'reader' } }),
   )
@@ -161,7 +163,7 @@ it('finds a resolved alert in the history, links to its time, and offers a read-
 })
 
 it('offers an operator the buttons of an alert', async () => {
-  const { page } = await openOverview()
+  const { page } = await openConsole()
   await page.route('**/console/session', (route) =>
     route.fulfill({ json: { user: 'bob', administers: false, role: 'operator' } }),
   )
@@ -171,7 +173,7 @@ it('offers an operator the buttons of an alert', async () => {
 })
 
 it('stops showing a healthy network when the server stops responding', async () => {
-  const { page } = await openOverview()
+  const { page } = await openConsole()
   await page.clock.install()
   let isUp = true
   await page.route('**/api/v1/alerts?all=true', (route) =>
@@ -190,7 +192,7 @@ it('stops showing a healthy network when the server stops responding', async () 
 })
 
 it('does not show the verdict from before a laptop slept, nor a count after the session ended', async () => {
-  const { page } = await openOverview()
+  const { page } = await openConsole()
   await page.clock.install({ time: NOW })
   let isOnline = true
   // A request without a network stays pending.

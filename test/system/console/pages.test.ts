@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import type { Browser } from 'playwright-core'
 import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest'
-import { openBrowser, openPage } from '../../../lab/util/browser.ts'
+import { openBlankPage, openBrowser } from '../../../lab/util/browser.ts'
 import { withBuiltinValidations } from '../../../src/settings/validations/schema.ts'
 import { findA11yViolations, hasBrowser, needsBrowser } from '../../support/browser.ts'
 import { HOUR, NOW, SECOND } from '../../support/query/fake-reader.ts'
@@ -60,7 +60,7 @@ it('every network page warns when no agent has reported yet', async () => {
   const empty = new SyntheticConsole()
   await empty.start()
   onTestFinished(() => empty.close())
-  const { page, errors } = await openPage(browser, empty.address)
+  const { page, errors } = await openBlankPage(browser, empty.address)
   onTestFinished(() => page.context().close())
   const { cluster, node, terminal, ...others } = PAGES
   for (const [path] of Object.values(others)) {
@@ -73,7 +73,7 @@ it('every network page warns when no agent has reported yet', async () => {
 it.for(Object.entries(PAGES).map(([name, page], i) => [name, ...page, i % 2 === 1] as const))(
   'the %s page is accessible, on a desktop and on a phone',
   async ([name, path, text, isOdd]) => {
-    const { page, errors } = await openPage(browser, synthetic.address)
+    const { page, errors } = await openBlankPage(browser, synthetic.address)
     await page.clock.setFixedTime(NOW)
     for (const { width, height, colorScheme } of VIEWPORTS) {
       await page.setViewportSize({ width, height })

@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest'
-import { openBrowser, openPage } from '../../../lab/util/browser.ts'
+import { openBlankPage, openBrowser } from '../../../lab/util/browser.ts'
 import { findA11yViolations, hasBrowser, needsBrowser } from '../../support/browser.ts'
 import { SearchableNetwork } from '../../support/query/searchable-network.ts'
 import { BEGIN, SyntheticConsole } from './synthetic-console.ts'
@@ -18,7 +18,7 @@ beforeAll(async () => {
   new SearchableNetwork(synthetic.fixture, BEGIN).addMovedServer()
   await synthetic.start()
   browser = await openBrowser(join(synthetic.directory, 'browser'))
-  ;({ page, errors } = await openPage(browser, synthetic.address))
+  ;({ page, errors } = await openBlankPage(browser, synthetic.address))
 })
 afterAll(async () => {
   await browser?.close()

@@ -1,11 +1,10 @@
 import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest'
-import { goToPage } from '../../../lab/util/browser.ts'
 import { findA11yViolations, needsBrowser } from '../../support/browser.ts'
 import { TestConsoles, toConsoleUrl } from '../../support/console.ts'
 import { SECRET, WebhookReceiver } from '../../support/receiver.ts'
-import { click, submitSetting } from '../../support/settings-form.ts'
+import { click, findSetupMark, submitSetting } from '../../support/settings-form.ts'
 
-const consoles = new TestConsoles()
+const consoles = new TestConsoles(1)
 
 beforeEach(needsBrowser)
 beforeAll(() => consoles.start())
@@ -13,17 +12,8 @@ afterAll(() => consoles.end())
 
 const exportJson = async () => JSON.parse((await consoles.cluster.netq('ts01', 'export', 'json')).out)
 
-async function openSettings(user?) {
-  const opened = await consoles.openLoggedIn(consoles.cluster.servers[0], user)
-  await goToPage(opened.page, 'Settings')
-  return opened
-}
-
-const findMark = (page, step, name) =>
-  page
-    .getByRole('listitem')
-    .filter({ has: page.locator('strong', { hasText: step }) })
-    .getByRole('img', { name, exact: true })
+const openSettings = (user?) =>
+  consoles.openLoggedIn(consoles.cluster.servers[0], { user, path: '/settings' })
 
 it('writes every kind of object through the forms that the schema describes', async () => {
   const { page, errors } = await openSettings()
@@ -81,7 +71,7 @@ it('writes every kind of object through the forms that the schema describes', as
 
 it('adds a Slack channel from the setup, and shows an error beside its field', async () => {
   const { page, errors } = await openSettings()
-  await findMark(page, 'Get notified', 'Not done').waitFor()
+  await findSetupMark(page, 'Get notified', 'Not done').waitFor()
   await click(page, 'Add a Slack channel')
   const url = page.getByRole('dialog').getByLabel('URL')
   await url.fill('hooks')
@@ -98,9 +88,7 @@ it('adds a Slack channel from the setup, and shows an error beside its field', a
   expect(await findA11yViolations(page)).toEqual([])
 
   await page.getByRole('link', { name: 'Setup' }).click()
-  await findMark(page, 'Get notified', 'Done').waitFor()
-  await findMark(page, 'Grow to three servers', 'Done').waitFor()
-  expect(await page.getByText('Form a cluster').count()).toBe(0)
+  await findSetupMark(page, 'Get notified', 'Done').waitFor()
   await click(page, 'Add a Slack channel')
   expect(await page.getByRole('dialog').getByLabel('Name').inputValue()).toBe('slack-2')
   await click(page, 'Cancel')
@@ -157,7 +145,7 @@ it('gives a reader neither the settings nor a way to change them', async () => {
 
 it('lists the steps that set up a new server', async () => {
   const { page, errors } = await openSettings()
-  await findMark(page, 'Learn flows', 'Not done').waitFor()
+  await findSetupMark(page, 'Learn flows', 'Not done').waitFor()
   expect(await findA11yViolations(page)).toEqual([])
   expect((await consoles.cluster.netq('ts01', 'show', 'enrollment')).out).toContain('(open)')
   expect(errors).toEqual([])

@@ -69,8 +69,7 @@ const startSso = (page: Page) => page.getByRole('button', { name: 'Use single si
 const waitForConsole = (page: Page) => page.getByRole('button', { name: 'Log out' }).waitFor()
 
 async function openWithSso(server: LabServer, user: string, path = '/cluster') {
-  const opened = await consoles.open(server)
-  await opened.page.goto(path)
+  const opened = await consoles.open(server, path)
   await startSso(opened.page)
   await provider.logIn(opened.page, user)
   return opened
@@ -225,7 +224,7 @@ it('says that the provider is down, and still accepts passwords', async () => {
   const { page } = await consoles.open(server)
   await startSso(page)
   await page.getByText(/^Single sign-on failed: the identity provider .* cannot be reached/).waitFor()
-  const local = (await consoles.openLoggedIn(server)).page
+  const local = (await consoles.openLoggedIn(server, { path: '/terminal' })).page
   expect(await runInTerminal(local, 'del', 'sso')).toContain('Single sign-on is off')
   await until('the login page no longer offers it', async () => {
     expect(await (await page.request.get('/console/login')).json()).toEqual({ sso: false })

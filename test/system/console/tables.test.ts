@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest'
-import { openBrowser, openPage } from '../../../lab/util/browser.ts'
+import { openBlankPage, openBrowser } from '../../../lab/util/browser.ts'
 import { findA11yViolations, hasBrowser, needsBrowser } from '../../support/browser.ts'
 import { NOW, SECOND } from '../../support/query/fake-reader.ts'
 import { BEGIN, SyntheticConsole, SyntheticFabric } from './synthetic-console.ts'
@@ -37,7 +37,7 @@ afterAll(async () => {
 })
 
 async function visit(path: string, width: number): Promise<Page> {
-  const { page, errors } = await openPage(browser, synthetic.address)
+  const { page, errors } = await openBlankPage(browser, synthetic.address)
   onTestFinished(async () => {
     expect(errors).toEqual([])
     await page.context().close()
