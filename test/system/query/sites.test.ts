@@ -165,7 +165,10 @@ test('a deleted token makes the site unknown until it is replaced', async () => 
 
 test('a failover is followed, and a site that is cut off makes the result unknown', async () => {
   const master = await paris.master()
-  for (const address of [master.address, ...oslo.addresses]) network.silence(address)
+  const cutOff = [master, ...oslo.servers]
+  for (const { address } of cutOff) network.silence(address)
+  // The others cannot tell, and a server that has lost its peers searches for them many times a second.
+  await Promise.all(cutOff.map((server) => server.kill()))
   const survivor = paris.servers.find((server) => server !== master)!
   await until('paris has a new master', async () => {
     const { status } = await netq('add snapshot written', survivor.name, paris)
@@ -202,7 +205,7 @@ test('the console has a tile per site, and searches all of them', async () => {
   needsBrowser()
   const browser = await openBrowser(join(folder, 'browser'))
   onTestFinished(() => browser.close())
-  const { page, errors } = await openPage(browser, toConsoleUrl(london.servers[0]!))
+  const { page, errors } = await openPage(browser, toConsoleUrl(london.servers[0]!), '/terminal')
   await logIn(page, 'root', PASSWORD)
   await goToPage(page, 'Sites')
   const getTile = (name: string) => page.locator('.site-tile', { has: page.getByRole('heading', { name }) })
