@@ -10,11 +10,10 @@ const CONTROL = [
   'cluster/server/interruptions',
   'cluster/server/key-rotation',
   'cluster/server/lost-master',
-  'cluster/server/step-down',
   'system/lab/faults/run',
 ]
 const QUERIES = ['cluster/server/api-token']
-const CHECKS = ['cluster/server/check-', 'cluster/server/baseline', 'system/lab/outages']
+const CHECKS = ['cluster/server/check', 'system/lab/outages']
 const CONSOLE = ['system/console/']
 const NOTIFIER = ['cluster/notifier/', 'system/notifier/', 'system/lab/alerts', 'system/lab/random']
 const POLLER = ['system/poller/', 'cluster/server/devices', 'system/lab/faults/devices']
@@ -35,7 +34,12 @@ export const SLOW_TESTS_BY_SOURCE = {
     'cluster/server/anonymous-access',
   ],
   'src/access/logins/': ['cluster/server/logins'],
-  'src/admin/': [...FORMATION, 'cluster/server/administration', 'cluster/server/reconfiguration'],
+  'src/admin/': [
+    ...FORMATION,
+    'cluster/server/administration',
+    'cluster/server/reconfiguration',
+    'cluster/server/replacement',
+  ],
   'src/admin/change-gate/': ['system/console/changes'],
   'src/admin/settings/': ['cluster/server/administration', 'cluster/server/configuration'],
   'src/admin/settings/labels/': ['cluster/notifier/labels'],
@@ -62,7 +66,7 @@ export const SLOW_TESTS_BY_SOURCE = {
   'src/cluster/pki/': ['cluster/server/tls', 'cluster/server/installed-certificate'],
   'src/cluster/probes/': ['system/agent/prober', 'system/lab/outages'],
   'src/cluster/ratelimit/': ['system/server/policing', 'system/lab/attack/'],
-  'src/cluster/redis/': ['cluster/redis-pitfalls/', 'cluster/server/tls', 'cluster/server/secrets'],
+  'src/cluster/redis/': ['cluster/redis-pitfalls/', 'cluster/server/tls', 'cluster/server/administration'],
   'src/cluster/support/': ['cluster/server/backup/support'],
   'src/collect/': POLLER,
   'src/collect/linux/': TABLES,
