@@ -5,15 +5,7 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node'
  * them together leave no time for their tests, so lighter files that outlast each one come before the next.
  */
 const BUSY_FILES_AND_PARTNERS = [
-  ['lab/alerts', 'notifier/cluster', 'notifier/validations'],
-  [
-    'lab/console',
-    'poller/vendor-trace',
-    'poller/profiles',
-    'agent/prober',
-    'console/changes',
-    'redis-pitfalls/failover',
-  ],
+  ['lab/alerts', 'notifier/cluster', 'notifier/validations', 'poller/vendor-trace', 'poller/profiles'],
   [
     'lab/fabric',
     'lab/ospf',
@@ -32,8 +24,9 @@ const BUSY_FILES_AND_PARTNERS = [
     'server/clock',
   ],
   ['lab/outages', 'backup/restore', 'redis-pitfalls/append-only', 'server/interrupted-network'],
+  ['notifier/outages', 'agent/prober', 'console/changes', 'redis-pitfalls/failover'],
+  ['lab/demo-recorded', 'server/replacement', 'server/logins', 'console/sso'],
   ['lab/demo', 'server/engine-upgrade', 'history/cluster', 'server/turning-off'],
-  ['lab/demo-recorded', 'server/reconfiguration', 'server/logins', 'console/sso'],
 ]
 
 /** The slowest files of each group of tiers start first: a run waits for the file that starts last. */
@@ -65,10 +58,12 @@ export const SLOWEST = [
   'backup/stored-releases',
   'server/failover',
   'server/interruptions',
+  'lab/console',
   'faults/run',
   'attack/attack',
-  'server/interrupted-replacement',
-  'notifier/thresholds',
+  'server/reconfiguration',
+  'server/checks-failover',
+  'server/certificate-trust',
   'notifier/takeover',
   'redis-pitfalls/sentinels',
   'stats/cluster',
