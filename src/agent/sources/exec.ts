@@ -1,5 +1,5 @@
 import { errorMessage } from '../../base/platform/log.ts'
-import { type SpawnedProcess, spawnProcess } from '../../base/platform/native/spawn.ts'
+import { findExecutable, type SpawnedProcess, spawnProcess } from '../../base/platform/native/spawn.ts'
 import {
   type ExecCommand,
   formatExecCommand,
@@ -34,9 +34,17 @@ export interface CommandOutputSink {
   end(): void
 }
 
-/** Sets the C locale for the parsers, and appends system directories: a service's PATH may lack sbin. */
+/** Appends the system directories, because a service's PATH may lack sbin. */
+const getCommandPath = (): string => `${process.env.PATH ?? ''}:/usr/sbin:/usr/bin:/sbin:/bin`
+
+/** Sets the C locale for the parsers. */
 export function commandEnvironment(): NodeJS.ProcessEnv {
-  return { ...process.env, LC_ALL: 'C', PATH: `${process.env.PATH ?? ''}:/usr/sbin:/usr/bin:/sbin:/bin` }
+  return { ...process.env, LC_ALL: 'C', PATH: getCommandPath() }
+}
+
+/** Returns the path of the program that `execCommand` would run, or undefined if it is not installed. */
+export function findCommand(program: string): string | undefined {
+  return findExecutable(program, { PATH: getCommandPath() })
 }
 
 /**

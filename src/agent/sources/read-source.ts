@@ -1,6 +1,5 @@
 import { existsSync } from 'node:fs'
 import { errorMessage } from '../../base/platform/log.ts'
-import { findExecutable } from '../../base/platform/native/spawn.ts'
 import { loadTcxLister } from '../../base/platform/native/tcx.ts'
 import { readBodyText } from '../../base/platform/net/body.ts'
 import { sendToUnixSocket } from '../../http/client/unix-socket.ts'
@@ -11,7 +10,7 @@ import {
   type UnixHttpEndpoint,
 } from '../../tables/core/source-definitions.ts'
 import { BIRD_RUN_DIRS, readBirdSource } from './bird-control.ts'
-import { commandEnvironment, execCommand, MAX_OUTPUT_BYTES, type SourceReadResult } from './exec.ts'
+import { execCommand, findCommand, MAX_OUTPUT_BYTES, type SourceReadResult } from './exec.ts'
 import { FRR_RUN_DIR, readVtySource } from './frr-vty.ts'
 import { LOCAL_NODE, type NodeAccess } from './node-access.ts'
 import { mayHaveSubject } from './subjects.ts'
@@ -49,7 +48,7 @@ async function readExecSource(
     (subject && node.skipsIdleSources && !(await mayHaveSubject(subject, node)))
   )
     return { kind: 'output', text: '', wasSkipped: true }
-  const isMissing = requiresProgram && !findExecutable(requiresProgram, commandEnvironment())
+  const isMissing = requiresProgram && !findCommand(requiresProgram)
   const result: SourceReadResult = isMissing
     ? { kind: 'absent' }
     : await execCommand(source, timeoutMs * (source.timeoutFactor ?? 1), signal, undefined, node)

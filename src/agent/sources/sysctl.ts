@@ -37,7 +37,7 @@ export function readProcFiles(paths: readonly string[] = []): string {
   return paths.map(read).join('')
 }
 
-/** Returns the start of a file in /proc, or undefined if the kernel lacks it or its interface has gone. */
+/** Returns the start of a file, or undefined if it is unreadable, like that of an interface that has gone. */
 export function readShortFile(path: string): string | undefined {
   let fd: number | undefined
   try {

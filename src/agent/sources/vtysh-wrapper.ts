@@ -1,5 +1,3 @@
-import { open } from 'node:fs/promises'
-import { findExecutable } from '../../base/platform/native/spawn.ts'
 import {
   FRR_NOTHING_CONFIGURED_PATTERN,
   FRR_UNKNOWN_COMMAND_PATTERN,
@@ -9,7 +7,8 @@ import {
   VTYSH_NO_DAEMON_PATTERN,
 } from '../../collect/linux/core/frr.ts'
 import { ALL_FRR_DAEMONS, type FrrVtySource, toVtyshCommand } from '../../tables/core/source-definitions.ts'
-import { commandEnvironment, execCommand, type SourceReadResult } from './exec.ts'
+import { execCommand, findCommand, type SourceReadResult } from './exec.ts'
+import { readShortFile } from './sysctl.ts'
 
 /** A wrapper such as `docker exec` starts several processes per call, so a result is cached for 3 polls. */
 const CACHE_MS = 40_000
@@ -30,7 +29,7 @@ export async function readViaVtysh(
   timeoutMs: number,
   signal: AbortSignal,
 ): Promise<SourceReadResult> {
-  const vtysh = await findScript('vtysh')
+  const vtysh = findScript('vtysh')
   if (vtysh === undefined) return { kind: 'output', text: formatDaemonNotRunningLine(source.daemon) }
   if (!asicCounts.has(vtysh)) {
     const result = await runCached(vtysh, source, undefined, timeoutMs, signal)
@@ -106,10 +105,7 @@ function toEmptyOutput(stdout: string): string | undefined {
 }
 
 /** Ignores binaries, because FRR's own vtysh would find no further daemons. */
-async function findScript(name: string): Promise<string | undefined> {
-  const path = findExecutable(name, commandEnvironment())
-  const file = path === undefined ? undefined : await open(path).catch(() => undefined)
-  if (!file) return undefined
-  const { buffer, bytesRead } = await file.read(Buffer.alloc(2), 0, 2).finally(() => file.close())
-  return buffer.toString('latin1', 0, bytesRead) === '#!' ? path : undefined
+function findScript(name: string): string | undefined {
+  const path = findCommand(name)
+  return path !== undefined && readShortFile(path)?.startsWith('#!') ? path : undefined
 }

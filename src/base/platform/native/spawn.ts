@@ -1,5 +1,5 @@
 import { once } from 'node:events'
-import { accessSync, constants } from 'node:fs'
+import { accessSync, constants, existsSync } from 'node:fs'
 import { Socket } from 'node:net'
 import { constants as system } from 'node:os'
 import { join } from 'node:path'
@@ -58,7 +58,8 @@ export function findExecutable(program: string, env: NodeJS.ProcessEnv): string 
 }
 
 function isExecutable(path: string): boolean {
-  return succeeds(() => accessSync(path, constants.X_OK))
+  // Most directories of a PATH lack the program, and the error for each costs far more than its lookup.
+  return existsSync(path) && succeeds(() => accessSync(path, constants.X_OK))
 }
 
 type Spawner = (path: string, argv: readonly string[], env: NodeJS.ProcessEnv) => SpawnedProcess | undefined
