@@ -30,7 +30,7 @@ import { issueToken } from '../cluster/tokens.ts'
 import { FabricDemo } from '../fabric/demo.ts'
 import { findFabricBlocker } from '../fabric/network.ts'
 import { runCleanups } from '../util/cleanup.ts'
-import { until } from '../util/until.ts'
+import { pollPatiently, until } from '../util/until.ts'
 import { waitForStopSignal } from '../util/wait-signal.ts'
 import { createFirstBackups, startBackupTimer } from './backups.ts'
 import { createConsoleLogin } from './console.ts'
@@ -131,6 +131,8 @@ async function main(words: readonly string[]): Promise<number> {
     rmSync(haLink, { recursive: true, force: true })
     symlinkSync(haFolder, haLink)
   }
+  // Frequent polls would take the CPU from the services that they wait for.
+  pollPatiently()
   const interrupted = waitForStopSignal()
   try {
     fabric?.create()
