@@ -6,6 +6,7 @@ import type { LabServer } from '../cluster/server.ts'
 import { issueToken } from '../cluster/tokens.ts'
 import type { ManagementNetwork } from '../fabric/network.ts'
 import { LabNode } from '../fabric/node.ts'
+import { startNodeDaemon } from '../fabric/node-daemons.ts'
 import { unpackPackages } from '../util/unpack-packages.ts'
 import { type DesignNode, type NetworkLayout, type NodeScripts, UNMANAGED_SWITCH } from './design.ts'
 
@@ -64,8 +65,11 @@ export class DesignNetwork {
   async startAgents(server: LabServer): Promise<void> {
     const token = await issueToken(server)
     for (const node of this.monitoredNodes) node.write('var/lib/netq/agent/token', `${token}\n`)
-    const netq = join(this.management.checkout, 'bin/netq')
-    await Promise.all(this.monitoredNodes.map((node) => node.script(`${netq} config start agent`)))
+    await Promise.all(this.monitoredNodes.map(({ name }) => this.startAgent(name)))
+  }
+
+  startAgent(name: string): Promise<void> {
+    return startNodeDaemon(this.getNode(name), 'netq-agent', this.management.checkout)
   }
 
   /** Rejects if a command fails. */

@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import { resolvePaths } from '../../src/base/platform/paths.ts'
+import { quoteForShell } from '../../src/base/platform/install-location.ts'
 import { findNetworkBlocker, type LabNetwork } from '../cluster/netns.ts'
 import type { LabServer } from '../cluster/server.ts'
 import { issueToken } from '../cluster/tokens.ts'
@@ -11,6 +11,7 @@ import { until } from '../util/until.ts'
 import { buildTimeClientScript, buildTimeServerCommand, unpackChrony } from './chrony.ts'
 import type { ConfiguredNode } from './faults.ts'
 import { LabNode } from './node.ts'
+import { startNodeDaemon } from './node-daemons.ts'
 import type { NodeConfiguration, Scenario } from './scenario.ts'
 import {
   FABRIC_MTU,
@@ -18,6 +19,7 @@ import {
   type LinkEnd,
   listNeighbors,
   managementAddress,
+  type Node,
   type Topology,
 } from './topology.ts'
 
@@ -63,10 +65,7 @@ const DIRECT_CABLING: Cabling = {
   },
 }
 
-/**
- * Starts a node from the files in its /etc/lab: devices, chronyd, FRR (as Debian's service does), lldpd, and
- * the agent or snmpd.
- */
+/** Starts a node from its /etc/lab: devices, chronyd, snmpd, FRR (as Debian's service does) and lldpd. */
 const START_SCRIPT = `
 ip link set lo up
 # Use an address in ARP only on the interface that has it, as switches do. Otherwise a server answers on its
@@ -100,13 +99,7 @@ fi
 mkdir -p /run/lldpd
 lldpd $([ ! -e /etc/lab/snmpd.conf ] || echo -x) >/dev/null 2>&1
 # Wait for NTP, or the agent reports an unsynchronized clock.
-wait
-[ ! -e /etc/lab/agent ] || exec sh /etc/lab/agent`
-
-/** Starts the program $@ as netqd, with the pid file by which `netq config add server` restarts it. */
-const NETQD_SCRIPT = `
-mkdir -p /run/netq/pids
-setsid sh -c 'cat /proc/$$/stat >/run/netq/pids/netqd && exec "$@"' netqd "$@" </dev/null >>/var/log/netqd.log 2>&1 &`
+wait`
 
 /** Returns why a fabric cannot run here, or undefined if it can. */
 export function findFabricBlocker(): string | undefined {
@@ -191,45 +184,46 @@ export class FabricNetwork {
     }
     const token = management && (await issueToken(management.firstServer))
     if (token) for (const node of nodes) node.write('var/lib/netq/agent/token', `${token}\n`)
-    await Promise.all(nodes.map((node) => node.script(START_SCRIPT)))
+    await Promise.all(topology.nodes.map((node) => this.startNode(node)))
   }
 
   /** Waits until all expectations of the scenario are met. */
   async waitForConvergence(): Promise<void> {
     const { topology, scenario } = this
-    await Promise.all(
-      topology.nodes.flatMap((node) =>
-        scenario.expects(topology, node).map(({ description, argv, isMet }) =>
-          until(
-            `${node.name} has ${description}`,
-            async () => {
-              const { out, err } = await this.getNode(node.name).run(...argv)
-              if (isMet(out)) return true
-              throw new Error(`output: ${(out || err).trim().slice(-500)}`)
-            },
-            CONVERGENCE_TIMEOUT_MS,
-          ),
-        ),
-      ),
-    )
+    // One at a time, because each poll starts a program, and the nodes converge together.
+    for (const node of topology.nodes)
+      for (const { description, argv, isMet } of scenario.expects(topology, node)) {
+        const poll = async () => {
+          const { out, err } = await this.getNode(node.name).run(...argv)
+          if (isMet(out)) return true
+          throw new Error(`output: ${(out || err).trim().slice(-500)}`)
+        }
+        await until(`${node.name} has ${description}`, poll, CONVERGENCE_TIMEOUT_MS)
+      }
   }
 
   /** Starts netqd beside every agent, as the agent package does, so that `netq show` works there. */
   async startQueryRelays(): Promise<void> {
-    const program = join(this.management!.checkout, 'dist/netqd.js')
+    const monitored = this.topology.nodes.filter(({ isPolled }) => !isPolled)
     await Promise.all(
-      this.topology.nodes.map(async ({ name, isPolled }) => {
-        if (isPolled) return
-        const node = this.getNode(name)
-        await node.run('sh', '-c', NETQD_SCRIPT, 'sh', process.execPath, program)
-        await until(`netqd listens on ${node.name}`, () => existsSync(resolvePaths(node.root).netqdSocket))
-      }),
+      monitored.map(({ name }) => startNodeDaemon(this.getNode(name), 'netqd', this.management!.checkout)),
     )
   }
 
   /** Stops all nodes. Their files remain. */
   async remove(): Promise<void> {
     await Promise.all(this.nodes.map((node) => node.remove()))
+  }
+
+  private get agentPath(): string {
+    return [process.env.PATH, ...(this.chrony ? [join(this.chrony, 'usr/bin')] : [])].join(':')
+  }
+
+  private async startNode({ name, isPolled }: Node): Promise<void> {
+    const { management, agentPath } = this
+    const node = this.getNode(name)
+    await node.script(START_SCRIPT)
+    if (management && !isPolled) await startNodeDaemon(node, 'netq-agent', management.checkout, agentPath)
   }
 
   /** Writes a node's configuration files. */
@@ -249,9 +243,10 @@ export class FabricNetwork {
     if (planned.isPolled) prepareSnmpNode(node, sendTrapsTo(management?.servers ?? []))
     else if (management) {
       const { servers, stats = false, checkout } = management
-      const path = this.chrony ? `PATH=$PATH:${join(this.chrony, 'usr/bin')} ` : ''
       node.write('etc/netq/netq.yml', `netq-agent:\n  servers: [${servers}]\n  stats: ${stats}\n`)
-      node.write('etc/lab/agent', `${path}exec ${join(checkout, 'bin/netq')} config start agent\n`)
+      // The faults that kill the agent start it again with this script.
+      const start = `exec ${join(checkout, 'bin/netq')} config start agent`
+      node.write('etc/lab/agent', `PATH=${quoteForShell(this.agentPath)} ${start}\n`)
       if (this.chrony) node.write('etc/lab/ntp', buildTimeClientScript(this.chrony, servers[0]!))
     }
   }

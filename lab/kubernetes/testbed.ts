@@ -33,12 +33,10 @@ export class KubeTestbed {
   readonly network: DesignNetwork
   readonly cluster: KubeCluster
   private readonly folder = mkdtempSync(join(tmpdir(), 'u-'))
-  private readonly checkout: string
   private readonly api: ApiServer
 
   constructor({ mode, image, checkout, prefix }: TestbedOptions) {
     this.mode = mode
-    this.checkout = checkout
     this.management = new LabNetwork(prefix, [SERVER, API_HOST])
     this.server = new DesignServer(this.folder, this.management, true)
     const { name, address } = API_HOST
@@ -56,12 +54,10 @@ export class KubeTestbed {
     await Promise.all(KUBE_NODES.map((node) => this.cluster.joinNode(node)))
     await Promise.all(SERVICES.map((service) => this.cluster.createService(service)))
     await this.waitUntilServed()
-    await this.network.run({
-      ...Object.fromEntries(KUBE_NODES.map((node) => [node, 'start-agent'])),
-      ...Object.fromEntries(
-        OTHER_NODES.map((node) => [node, `${this.checkout}/bin/netq config start agent`]),
-      ),
-    })
+    await Promise.all([
+      this.network.run(Object.fromEntries(KUBE_NODES.map((node) => [node, 'start-agent']))),
+      ...OTHER_NODES.map((node) => this.network.startAgent(node)),
+    ])
     await this.server.waitForAgents(KUBE_NODES.length + OTHER_NODES.length)
   }
 
