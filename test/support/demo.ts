@@ -100,3 +100,23 @@ export async function startDemo(
     },
   }
 }
+
+/** Logs in to a console from the second terminal. @returns the status and the body of the response */
+export async function requestSession(demo: RunningDemo, url: string, login: object): Promise<unknown[]> {
+  const headers = `-H 'origin: ${url}' -H 'content-type: application/json'`
+  const curl = `curl -sk --noproxy '*' -w '%{stderr}%{http_code}' ${headers}`
+  const { out, err } = await demo.type(`${curl} -d '${JSON.stringify(login)}' ${url}/console/session`)
+  return [Number(err), JSON.parse(out)]
+}
+
+/** Expects that the printed login, and no other, administers each of the printed consoles. */
+export async function expectConsoleLogin(demo: RunningDemo): Promise<void> {
+  const urls = demo.output.match(/https:\/\/\S+/g) ?? []
+  expect(urls).toEqual([5, 6, 7].map((last) => `https://127.0.0.${last}:9443`))
+  const { user, password } = demo
+  const logIn = (url: string, login: object) => requestSession(demo, url, login)
+  for (const url of urls)
+    expect(await logIn(url, { user, password })).toMatchObject([200, { user, administers: true }])
+  expect(await logIn(urls[0]!, { user, password: 'wrong' })).toMatchObject([403, {}])
+  expect(await logIn(urls[1]!, { user: 'nobody', password })).toMatchObject([403, {}])
+}

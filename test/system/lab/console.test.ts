@@ -2,13 +2,19 @@ import { readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
+import type { CommandOutput } from '../../../lab/cluster/run-cli.ts'
 import { findFabricBlocker } from '../../../lab/fabric/network.ts'
 import { logIn, openBrowser, openPage } from '../../../lab/util/browser.ts'
 import { runCleanups } from '../../../lab/util/cleanup.ts'
 import { skip } from '../../setup/skip.ts'
 import { freshAddresses } from '../../support/addresses.ts'
 import { findA11yViolations, hasBrowser } from '../../support/browser.ts'
-import { type RunningDemo, startDemo } from '../../support/demo.ts'
+import { expectConsoleLogin, type RunningDemo, startDemo } from '../../support/demo.ts'
+import {
+  expectDocumentedOutput,
+  readDocumentedCommands,
+  readQuickstartTour,
+} from '../../support/documented-commands.ts'
 
 const { NETQ_PICTURES } = process.env
 /** Directory for the documentation screenshots, such as docs/console. None are taken if it is unset. */
@@ -58,17 +64,21 @@ const UNPICTURED = ['impact', 'outage', 'flows', 'changes']
 const MAX_CLICKS = 3
 
 const blocker = findFabricBlocker() ?? (hasBrowser ? undefined : 'needs chromium')
-if (blocker !== undefined) it('the console of the fabric demo', () => skip(blocker))
-else describe('the console of the fabric demo', { timeout: 600_000 }, defineTests)
+if (blocker !== undefined) it('the fabric demo and its console', () => skip(blocker))
+else describe('the fabric demo and its console', { timeout: 600_000 }, defineTests)
 
 function defineTests() {
+  const [start, ...tour] = readQuickstartTour('--fabric')
+  const failoverIndex = tour.findIndex(({ command }) => command.startsWith('kill '))
   const cleanups: (() => Promise<void>)[] = []
   let demo: RunningDemo
+  let firstCheck: CommandOutput
   let browser: Browser
   let page: Page
   let errors: string[]
   beforeAll(async () => {
-    demo = await startDemo('npm run demo -- --fabric', (clean) => cleanups.push(clean))
+    demo = await startDemo(start!.command, (clean) => cleanups.push(clean))
+    firstCheck = await demo.type('bin/netq check all')
     browser = await openBrowser(join(demo.cwd, 'browser'))
     ;({ page, errors } = await openPage(browser, await demo.publishConsole(freshAddresses()[0])))
     await page.setViewportSize(DESKTOP)
@@ -142,11 +152,37 @@ function defineTests() {
     await page.setViewportSize(DESKTOP)
   }
 
+  it('starts healthy, and its printed login works', async () => {
+    expect(demo.output).not.toContain('FAILED')
+    expect(firstCheck).toMatchObject({ status: 0 })
+    await expectConsoleLogin(demo)
+    expect((await demo.type('ss -Hltn')).out.match(/\S+:9443/g)?.sort()).toEqual(
+      [5, 6, 7].map((last) => `127.0.0.${last}:9443`),
+    )
+  })
+
+  it("has the README's transcript and its suggested fault in the quickstart", () => {
+    const transcript = readDocumentedCommands('README.md')
+    expect(transcript).not.toEqual([])
+    for (const { command, lines } of transcript)
+      expect(readDocumentedCommands('docs/quickstart.md')).toContainEqual(
+        expect.objectContaining({ command, lines: expect.arrayContaining([...lines]) }),
+      )
+    const suggested = /^Break something.*\n((?: .*\n)+)/m
+      .exec(demo.output)![1]!
+      .match(/(?<=^ {2})\S.*?(?= +# )/gm)!
+    expect(suggested).toHaveLength(5)
+    expect(tour.map(({ command }) => command)).toEqual(expect.arrayContaining(suggested))
+  })
+
   it('shows every page of a healthy network', async () => {
     await waitUntilHealthy()
     for (const [name, [path, text]] of Object.entries(PAGES)) await inspect(name, path, text, false)
     expect(errors).toEqual([])
   })
+
+  it('prints what the quickstart shows, up to its failover', () =>
+    expectDocumentedOutput(demo, tour.slice(0, failoverIndex)))
 
   // The later tests follow the other faults to their causes.
   it.for<Fault>(['bgp-shutdown leaf03 swp52', 'link-down leaf03 swp3'])(
@@ -157,36 +193,6 @@ function defineTests() {
       await expectCauseInOneClick(fault)
     },
   )
-
-  it('shows every page of a broken network, and acknowledges an alert', async () => {
-    await waitUntilHealthy()
-    await beginFault('blackhole spine01 10.0.0.5')
-    await expectCauseInOneClick('blackhole spine01 10.0.0.5')
-    await beginFault('mtu leaf01 swp51')
-    await getAlerts().getByText('firing').nth(1).waitFor()
-    await expectCauseInOneClick('mtu leaf01 swp51', getAlerts().filter({ hasText: 'MTU' }))
-    // Lost probes have a pending alert of their own for some seconds, before they join that of their fault.
-    if (SCREENSHOT_DIR) await page.waitForTimeout(PROBE_SETTLE_MS)
-    const alertPath = await getAlerts().filter({ hasText: 'MTU' }).getByRole('link').getAttribute('href')
-    for (const [name, [path, text]] of Object.entries(PAGES)) await inspect(name, path, text, true)
-    await inspect('alert', alertPath!, 'Probable cause', true)
-
-    await page.goto('/outages')
-    await page.getByRole('list', { name: 'Outages' }).getByRole('link', { name: 'blackhole' }).first().click()
-    await inspect('outage', new URL(page.url()).pathname, 'Lost paths', true)
-    const download = page.waitForEvent('download')
-    await page.getByRole('button', { name: 'Save incident report' }).click()
-    expect(readFileSync(await (await download).path(), 'utf8')).toMatch(
-      /^# Outage \w+: spine01 drops 10\.0\.0\.5/,
-    )
-
-    await page.goto('/')
-    await getAlerts().first().getByRole('button', { name: 'Acknowledge' }).click()
-    await getAlerts().getByText(`acknowledged by ${demo.user}`).waitFor()
-    expect((await demo.type('bin/netq show alerts')).out).toContain(' acknowledged ')
-    expect(await getStatus().textContent()).toContain('The network has faults')
-    expect(errors).toEqual([])
-  })
 
   /** Does a task from the overview, and counts the clicks that the page gets. Typing is free. */
   async function expectFewClicks(task: () => Promise<void>) {
@@ -227,7 +233,40 @@ function defineTests() {
           .first()
           .waitFor()
       }))
+  })
 
+  // No later test waits for a healthy network, which takes longest after these faults.
+  it('shows every page of a broken network, and acknowledges an alert', async () => {
+    await waitUntilHealthy()
+    await beginFault('blackhole spine01 10.0.0.5')
+    await expectCauseInOneClick('blackhole spine01 10.0.0.5')
+    await beginFault('mtu leaf01 swp51')
+    await getAlerts().getByText('firing').nth(1).waitFor()
+    await expectCauseInOneClick('mtu leaf01 swp51', getAlerts().filter({ hasText: 'MTU' }))
+    // Lost probes have a pending alert of their own for some seconds, before they join that of their fault.
+    if (SCREENSHOT_DIR) await page.waitForTimeout(PROBE_SETTLE_MS)
+    const alertPath = await getAlerts().filter({ hasText: 'MTU' }).getByRole('link').getAttribute('href')
+    for (const [name, [path, text]] of Object.entries(PAGES)) await inspect(name, path, text, true)
+    await inspect('alert', alertPath!, 'Probable cause', true)
+
+    await page.goto('/outages')
+    await page.getByRole('list', { name: 'Outages' }).getByRole('link', { name: 'blackhole' }).first().click()
+    await inspect('outage', new URL(page.url()).pathname, 'Lost paths', true)
+    const download = page.waitForEvent('download')
+    await page.getByRole('button', { name: 'Save incident report' }).click()
+    expect(readFileSync(await (await download).path(), 'utf8')).toMatch(
+      /^# Outage \w+: spine01 drops 10\.0\.0\.5/,
+    )
+
+    await page.goto('/')
+    await getAlerts().first().getByRole('button', { name: 'Acknowledge' }).click()
+    await getAlerts().getByText(`acknowledged by ${demo.user}`).waitFor()
+    expect((await demo.type('bin/netq show alerts')).out).toContain(' acknowledged ')
+    expect(await getStatus().textContent()).toContain('The network has faults')
+    expect(errors).toEqual([])
+  })
+
+  describe('three clicks from the overview', () => {
     it('silence a switch for an hour', () =>
       expectFewClicks(async () => {
         await clickLink('What is there?')
@@ -246,6 +285,8 @@ function defineTests() {
         await clickButton('Save')
         await page.getByText('Slack, for INFO and above.').waitFor()
         expect((await readJson('export')).channels).toMatchObject([{ name: 'slack', type: 'slack' }])
+        // Nothing listens there, which would fail the quickstart's check of the cluster.
+        expect(await demo.type('bin/netq del channel slack')).toMatchObject({ status: 0 })
       }))
 
     it('approve a new node', async () => {
@@ -263,5 +304,11 @@ function defineTests() {
           .toMatchObject({ agents: [{ status: 'Fresh' }] })
       })
     })
+  })
+
+  // The last test, because it kills the server of the open console.
+  it("prints what the quickstart's failover shows", async () => {
+    await page.close()
+    await expectDocumentedOutput(demo, tour.slice(failoverIndex))
   })
 }

@@ -2,7 +2,7 @@ import { hostname } from 'node:os'
 import { expect, onTestFinished, test } from 'vitest'
 import { findNetworkBlocker } from '../../../lab/cluster/netns.ts'
 import { skip } from '../../setup/skip.ts'
-import { startDemo } from '../../support/demo.ts'
+import { requestSession, startDemo } from '../../support/demo.ts'
 import { expectDocumentedOutput, readQuickstartTour } from '../../support/documented-commands.ts'
 import { until } from '../../support/until.ts'
 import { needsUsers } from '../../support/user.ts'
@@ -42,11 +42,9 @@ test('the server derives the alerts, their causes and the outage from the record
   }
   expect(results.map(({ out }) => out).join('')).toMatch(/ dropped\n +leaf03 vni10 is down\n.*\n.* worked\n/)
 
-  const url = 'https://127.0.0.5:9443'
-  const login = JSON.stringify({ user: demo.user, password: demo.password })
-  const headers = `-H 'origin: ${url}' -H 'content-type: application/json'`
-  const session = await demo.type(`curl -sk --noproxy '*' ${headers} -d '${login}' ${url}/console/session`)
-  expect(JSON.parse(session.out)).toMatchObject({ notice: expect.stringMatching(/^Recorded data/) })
+  const { user, password } = demo
+  const [, session] = await requestSession(demo, 'https://127.0.0.5:9443', { user, password })
+  expect(session).toMatchObject({ notice: expect.stringMatching(/^Recorded data/) })
 
   expect(await demo.type('npm run demo -- --recorded --fabric')).toMatchObject({
     status: 2,
