@@ -119,7 +119,7 @@ export const SLOW_TESTS_BY_SOURCE = {
   'bench/': ['system/lab/bench'],
   'lab/attack/': ['system/lab/attack/'],
   'lab/cluster/': FORMATION,
-  'lab/demo/': ['cluster/server/demo', 'system/lab/demo'],
+  'lab/demo/': ['cluster/server/demo', 'system/lab/demo', 'system/lab/console'],
   'lab/designs/': ['system/lab/designs', 'system/lab/random'],
   'lab/fabric/': ['system/lab/fabric', 'system/lab/outages', 'system/lab/wire'],
   'lab/faults/': ['system/lab/faults/'],
