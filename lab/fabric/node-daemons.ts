@@ -14,7 +14,7 @@ mkdir -p /run/netq/pids
 setsid sh -c 'cat /proc/$$/stat >/run/netq/pids/$0 && exec "$@"' "$0" "$@" </dev/null >>/var/log/$0.log 2>&1 &`
 
 /**
- * Starts a daemon of the agent package on a new node. `netq config start` would add half a second of CPU time.
+ * Starts a daemon of the agent package on a new node. `netq config start` would add 0.5 s of CPU time.
  * @param checkout the directory that contains `dist`
  * @param path the daemon's PATH
  */

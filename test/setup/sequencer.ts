@@ -1,8 +1,9 @@
 import { BaseSequencer, type TestSpecification } from 'vitest/node'
 
 /**
- * Each row starts with a file that keeps most of a slow core busy even while it waits, as a fabric does. Two of
- * them together leave no time for their tests, so lighter files that outlast each one come before the next.
+ * Each row starts with a file that keeps most of a slow core busy even while it waits, as a fabric does. Two
+ * of them together leave no time for their tests, so lighter files that outlast each one come before the
+ * next.
  */
 const BUSY_FILES_AND_PARTNERS = [
   ['lab/alerts', 'notifier/cluster', 'notifier/validations', 'poller/vendor-trace', 'poller/profiles'],

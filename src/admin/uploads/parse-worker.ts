@@ -9,7 +9,7 @@ import type { ParsedUpload, UploadKind } from './parsers.ts'
 
 /** The time is below the 60 s for which the CLI waits. */
 const PARSE_LIMITS = { timeoutMs: 30_000, heapMiB: 512 }
-/** A thread takes far longer to start than a usual file to parse, and one edit in the console needs several. */
+/** Starting a thread takes far longer than parsing a usual file, and one console edit parses several. */
 const IDLE_THREAD_MS = 15_000
 
 type TaskKind = UploadKind | 'configuration'

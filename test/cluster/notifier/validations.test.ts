@@ -64,7 +64,7 @@ async function shows(name: string, verdict: string, after = 0): Promise<Record<s
   return found
 }
 
-/** The validation events that the receiver got, and the alerts other than that of the check of the sensors. */
+/** The validation events that the receiver got, and all alerts but that of the check of the sensors. */
 const listFaults = () =>
   receiver.events.flatMap(({ type, hostname, recovers }) =>
     (type === 'Alert' && hostname !== SENSOR_HOST) || type === 'Validation'
@@ -72,7 +72,7 @@ const listFaults = () =>
       : [],
   )
 
-/** Makes a validation fail. Returns the rest of its test, which follows the failover. */
+/** Makes a validation fail. Returns the part of its test after the failover. */
 async function failValidation(): Promise<() => Promise<void>> {
   const report = startNode('leaf01', ntpTable, { ntpSync: 'yes', ntpApp: 'chrony' })
   const add = 'add validation watch type ntp every 5m hostnames leaf*'.split(' ')
