@@ -108,7 +108,7 @@ async function failValidation(): Promise<() => Promise<void>> {
   }
 }
 
-/** Breaches a threshold that has its own channel. Returns the rest of its test, which follows the failover. */
+/** Breaches a threshold that has its own channel. Returns what its test does after the failover. */
 async function breachThreshold(): Promise<() => Promise<void>> {
   const chosen = new WebhookReceiver()
   await chosen.start()
