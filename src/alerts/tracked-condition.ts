@@ -38,7 +38,7 @@ export interface TrackedCondition {
   readonly acceptedBy?: string
 }
 
-/** Cached, because every step looks each condition up several times, and a new text is hashed anew. */
+/** Cached, because every step looks each condition up several times, and V8 hashes each new string. */
 const idsByCondition = new WeakMap<AlertCondition, string>()
 
 /** Identifies a condition across all sources. */
