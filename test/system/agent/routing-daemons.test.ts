@@ -95,7 +95,7 @@ it('reads FRR, BIRD 2 and BIRD 1, and finds the neighbors that a live LAN loses'
     await expectRows(`r${n}`, 'isis', [{ state: 'Up' }, {}])
     lan.configure(`r${n}`, 'fabricd', formatOpenFabricConfig(n))
   }
-  await expectRows('r1', 'isis', [
+  const allIsisAdjacencies = [
     {
       daemon: 'fabricd',
       area: 'mesh',
@@ -110,7 +110,8 @@ it('reads FRR, BIRD 2 and BIRD 1, and finds the neighbors that a live LAN loses'
       neighborAddresses: ['192.0.2.2', '192.0.2.2'],
     },
     { interface: 'lo', state: 'Loopback', passive: true },
-  ])
+  ]
+  await expectRows('r1', 'isis', allIsisAdjacencies)
   await expectRows('r1', 'rip', [
     { protocol: 'RIP', interfaces: ['eth1'], neighbors: ['192.0.2.2'], timeout: 12 },
     { protocol: 'RIPng', interfaces: ['eth1'], neighbors: [expect.stringMatching(/^fe80:/)] },
@@ -143,11 +144,14 @@ it('reads FRR, BIRD 2 and BIRD 1, and finds the neighbors that a live LAN loses'
   // The store is a fake that holds the daemons' real rows. Only r1 has an agent.
   const network = new FakeNetwork().node('r1').address('r1', 'eth1', '192.0.2.1/24')
   network.link('r1', 'eth1')
-  const check = async () => {
+  const collect = async () => {
     for (const table of TABLES) {
       network.drop(table, () => true)
       for (const row of await lan.readRows('r1', table)) network.put(table, 'r1', row)
     }
+    return network
+  }
+  const listAllFindings = async () => {
     const findings = await Promise.all(
       ['isis', 'rip', 'ospf', 'bgp'].map((name) => listFindings(network, name)),
     )
@@ -155,7 +159,12 @@ it('reads FRR, BIRD 2 and BIRD 1, and finds the neighbors that a live LAN loses'
       .flat()
       .map((text) => text.replace(/fe80:\S+/, 'fe80::').replace(' while the link is up', ''))
   }
-  expect(await check()).toEqual([])
+  const check = () => collect().then(listAllFindings)
+  // A busy machine delays hellos, so an adjacency can be down for a moment. It would then not be learned.
+  await expect
+    .poll(async () => (await collect()).rows('isis').map(({ row }) => row), POLL)
+    .toMatchObject(allIsisAdjacencies)
+  expect(await listAllFindings()).toEqual([])
   await network.learn()
 
   lan.isolate('r2')
