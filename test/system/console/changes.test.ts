@@ -70,6 +70,9 @@ it('runs a change through the REST API, and shows its report in the console', as
     page.getByText('Save as Markdown').click(),
   ])
   expect(readFileSync(await download.path(), 'utf8')).toMatch(/^# Change rack failed\n/)
+  await page.route(/junit=true/, (route) => route.abort(), { times: 1 })
+  await page.getByText('Save as JUnit').click()
+  await page.getByText('is not responding').waitFor()
 
   const kinds = new Set(reply.findings.map(({ kind }: { kind: string }) => kind))
   expect(await netq('ts01', `change end rack again expect ${[...kinds].join(' ')} settle 1s`)).toMatchObject({

@@ -1,3 +1,4 @@
+import { useState } from 'preact/hooks'
 import type { ChangeJson } from '../../../src/protocol/change-gate/change.ts'
 import {
   formatFindingDetail,
@@ -10,6 +11,8 @@ import type { GateFinding } from '../../../src/protocol/change-gate/report.ts'
 import { toRestPath } from '../../../src/protocol/query/routes.ts'
 import { HostLink, LoadingIndicator, PageLink, StatusBadge, WarningBanner } from '../../components/common.tsx'
 import { RequestFailure } from '../../components/poll-status.tsx'
+import { SaveButton } from '../../components/save-button.tsx'
+import type { FetchError } from '../../lib/api.ts'
 import { getResponseWarnings } from '../../lib/api-rows.ts'
 import { buildUrl } from '../../lib/router.ts'
 import { formatAbsoluteTime, useTimeZone } from '../../lib/time.ts'
@@ -30,6 +33,7 @@ const toIsoTime = (seconds: number) => new Date(Math.round(1000 * seconds)).toIS
 export function ChangeReport({ name }: { readonly name: string }) {
   const url = `${toRestPath('change-report')}?change-name=${encodeURIComponent(name)}`
   const { data, error } = useQuery<ChangeJson>(url, POLL_INTERVAL_MS, false)
+  const [saveError, setSaveError] = useState<FetchError>()
   const zone = useTimeZone()
   const isUnknown = error?.code === 'unknown-change'
   const change = isUnknown ? undefined : data
@@ -38,6 +42,7 @@ export function ChangeReport({ name }: { readonly name: string }) {
       <PageLink to="/changes">All planned changes</PageLink>
       <h1>{change ? formatHeadline(change) : `Change ${name}`}</h1>
       {isUnknown ? <WarningBanner messages={[error.message]} /> : <RequestFailure error={error} />}
+      <RequestFailure error={saveError} />
       {!data && !error && <LoadingIndicator />}
       {change && (
         <>
@@ -56,12 +61,12 @@ export function ChangeReport({ name }: { readonly name: string }) {
             >
               Compare before and after
             </PageLink>
-            <a href={`${url}&markdown=true`} download={`${name}.md`}>
+            <SaveButton url={`${url}&markdown=true`} fileName={`${name}.md`} onError={setSaveError}>
               Save as Markdown
-            </a>
-            <a href={`${url}&junit=true`} download={`${name}.xml`}>
+            </SaveButton>
+            <SaveButton url={`${url}&junit=true`} fileName={`${name}.xml`} onError={setSaveError}>
               Save as JUnit
-            </a>
+            </SaveButton>
           </p>
           {listReportParts(change).map(({ section, title, listed, remainder }) => (
             <section key={title} aria-label={title}>

@@ -4,10 +4,10 @@ import { listOutageFacts, listPathCells } from '../../../src/protocol/outages/ou
 import { toRestPath } from '../../../src/protocol/query/routes.ts'
 import { LoadingIndicator, PageLink, WarningBanner } from '../../components/common.tsx'
 import { RequestFailure } from '../../components/poll-status.tsx'
+import { SaveButton } from '../../components/save-button.tsx'
 import { UpdateFailure, UpdateStatus } from '../../components/update-status.tsx'
-import { type FetchError, fetchOrThrow, useLiveFetch } from '../../lib/api.ts'
+import { type FetchError, useLiveFetch } from '../../lib/api.ts'
 import { getResponseWarnings } from '../../lib/api-rows.ts'
-import { downloadFile } from '../../lib/download.ts'
 import { buildUrl } from '../../lib/router.ts'
 import { GapList, type OutagesResponse, useTimeFormatter } from './outage-parts.tsx'
 
@@ -18,11 +18,6 @@ export function OutageDetail({ id }: { readonly id: string }) {
   const [saveError, setSaveError] = useState<FetchError>()
   const formatTime = useTimeFormatter()
   const outage = data?.outages[0]
-  const save = async () => {
-    setSaveError(undefined)
-    const response = await fetchOrThrow(`${url}&markdown=true`, {})
-    downloadFile(`outage-${id}.md`, 'text/markdown', await response.text())
-  }
   return (
     <section class="outages-page" aria-busy={loading}>
       <div class="title">
@@ -55,9 +50,9 @@ export function OutageDetail({ id }: { readonly id: string }) {
               ))}
             </dl>
             <p class="outage-actions">
-              <button type="button" onClick={() => save().catch(setSaveError)}>
+              <SaveButton url={`${url}&markdown=true`} fileName={`outage-${id}.md`} onError={setSaveError}>
                 Save incident report
-              </button>
+              </SaveButton>
               <RelatedLinks {...outage} />
             </p>
           </section>
