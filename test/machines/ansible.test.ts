@@ -104,7 +104,7 @@ function defineTests(): void {
     cluster = new MachineCluster(
       directory,
       { checkout: buildCommit(LAST_RELEASE.commit).checkout },
-      { server: image, node: image },
+      { images: { server: image, node: image } },
     )
     cluster.set.create()
     await Promise.all(cluster.set.machines.map((machine) => machine.boot()))

@@ -4,12 +4,14 @@ import { tmpdir } from 'node:os'
 import { dirname, join, relative } from 'node:path'
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import { ensureBaseImage, findMachineBlocker } from '../../lab/machines/base-image.ts'
+import { createLayer } from '../../lab/machines/layer.ts'
 import { EXTERNAL_HOST, MachineSet } from '../../lab/machines/machine-set.ts'
 import { logIn, openBrowser, openPage } from '../../lab/util/browser.ts'
 import { ensureCondaFile } from '../../lab/util/conda.ts'
 import { VERSION } from '../../src/base/version.ts'
 import { skip } from '../setup/skip.ts'
 import { expectSuccess } from '../support/containers.ts'
+import { DISABLE_DEBIAN_SERVICES } from '../support/installed-images.ts'
 import { packageFile, saveLogsOnFailure } from '../support/machines.ts'
 import { SECRET } from '../support/receiver.ts'
 import { RemoteReceiver } from '../support/remote-receiver.ts'
@@ -90,7 +92,9 @@ function defineTests() {
     execFileSync(process.execPath, ['scripts/deb.ts', '--downloads'])
     folder = mkdtempSync(join(tmpdir(), 'm-'))
     const base = ensureBaseImage({ system: 'debian-12-setup' })
-    set = new MachineSet(`nqt-${process.env.NETQ_TEST_RUN}-`, folder, base, HOSTS)
+    const { image } = createLayer(base, join(folder, 'node-image'), DISABLE_DEBIAN_SERVICES)
+    const hosts = HOSTS.map((host) => (host.name === 'server' ? host : { ...host, base: image }))
+    set = new MachineSet(`nqt-${process.env.NETQ_TEST_RUN}-`, folder, base, hosts)
     set.create()
     await Promise.all(set.machines.map((machine) => machine.boot()))
     await installServer()

@@ -62,7 +62,7 @@ function defineTests({ server, engine, node }: Platforms): void {
     if (isEmulated)
       execFileSync(process.execPath, [join(import.meta.dirname, '../../scripts/deb.ts'), '--arch', 'arm64'])
     const images = { server: ensureBaseImage({ system: server }), node: ensureBaseImage({ system: node }) }
-    cluster = new MachineCluster(folder, {}, images)
+    cluster = new MachineCluster(folder, {}, { images })
     await cluster.start(
       isEmulated
         ? async (machine) => {

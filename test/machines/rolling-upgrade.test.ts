@@ -8,6 +8,7 @@ import { VERSION } from '../../src/base/version.ts'
 import { QUERY_HTTPS_PORT } from '../../src/protocol/cluster/local-api.ts'
 import { PROTOCOL_VERSION } from '../../src/protocol/core/version.ts'
 import { skip } from '../setup/skip.ts'
+import { copyCodeCache } from '../support/installed-images.ts'
 import { MachineCluster, SERVERS } from '../support/machine-cluster.ts'
 import { ensureUncompressed, packageFile, saveLogsOnFailure } from '../support/machines.ts'
 import { REDIS_USER_CHECK } from '../support/redis-user.ts'
@@ -58,6 +59,7 @@ function defineTests(): void {
   /** Resolves to the output of apt, once the cluster is healthy and shows each server's release. */
   async function upgradeServer(name: string): Promise<string> {
     const packages = [packageFile('netq-agent'), packageFile('netq-ts')].map(ensureUncompressed)
+    copyCodeCache(cluster.set.getMachine(name).root)
     const output = await cluster.set.getMachine(name).install(packages)
     upgraded.push(name)
     await waitForStoreRestart(cluster.netqOn(name), cluster.set.getMachine(name).address)
@@ -82,7 +84,7 @@ function defineTests(): void {
 
   beforeAll(async () => {
     directory = mkdtempSync(join(tmpdir(), 'm-'))
-    cluster = new MachineCluster(directory, buildCommit(LAST_RELEASE.commit))
+    cluster = new MachineCluster(directory, buildCommit(LAST_RELEASE.commit), { isPreinstalled: true })
     await cluster.start()
     await until(
       'all interfaces are stored',

@@ -9,7 +9,7 @@ import { resolvePaths } from '../../src/base/platform/paths.ts'
 import { ensureUncompressed, packageFile } from './machines.ts'
 
 /** A node does not have these services. On a server, only a booted installation disables them. */
-const DISABLE_DEBIAN_SERVICES = 'systemctl --quiet disable redis-server redis-sentinel influxdb'
+export const DISABLE_DEBIAN_SERVICES = 'systemctl --quiet disable redis-server redis-sentinel influxdb'
 const CODE_CACHE = '/var/cache/netq'
 
 /**
@@ -40,7 +40,7 @@ export function createInstalledImages(
  * Gives a machine with such an image the compiled code that other tests have cached for a build, if any. The
  * daemons read only a cache that is named after their user and belongs to it; see scripts/loaders.
  */
-function copyCodeCache(root: string, programs = BUNDLE_DIR): void {
+export function copyCodeCache(root: string, programs = BUNDLE_DIR): void {
   const serviceUser = readOwner(SERVICE_USER, SERVICE_USER, resolvePaths(root))
   mkdirSync(join(root, CODE_CACHE), { recursive: true })
   for (const file of globSync('*.bundle.js-*-0', { cwd: join(programs, '.compile-cache') })) {

@@ -9,6 +9,7 @@ import { readServiceSecrets } from '../../src/base/config/secrets.ts'
 import { buildStoreKeys } from '../../src/store/client/keys.ts'
 import { connectAsReader } from '../../src/store/client/local-connection.ts'
 import { expectHealthy, expectTable } from './ha-guide.ts'
+import { createInstalledImages } from './installed-images.ts'
 import { Load } from './load.ts'
 import { installOn, readLoggedErrors } from './machines.ts'
 import { until } from './until.ts'
@@ -25,6 +26,13 @@ const SERVER_ADDRESSES = HOSTS.filter(({ name }) => SERVERS.includes(name)).map(
 
 let clusterCount = 0
 
+interface ClusterOptions {
+  /** Other systems than the default; see ensureBaseImage. */
+  readonly images?: { readonly server: string; readonly node: string }
+  /** Boots the default system from images that have the packages, for a test that is not about installing. */
+  readonly isPreinstalled?: boolean
+}
+
 /**
  * Three booted servers and the node `switch`, installed from packages. Three more agents (`agent1` to
  * `agent3`) push numbered changes from outside the machines, so that every change can be accounted for.
@@ -33,21 +41,26 @@ export class MachineCluster {
   readonly set: MachineSet
   readonly load: Load
   private readonly packages: string | undefined
+  private readonly isPreinstalled: boolean
 
-  /**
-   * @param release the packages to install and the code of the pushing agents; default: this checkout
-   * @param images other systems than the default; see ensureBaseImage
-   */
+  /** @param release the packages to install and the code of the pushing agents; default: this checkout */
   constructor(
     directory: string,
-    { packages, checkout }: Partial<CommitBuild> = {},
-    images?: { readonly server: string; readonly node: string },
+    release: Partial<CommitBuild> = {},
+    { images, isPreinstalled = false }: ClusterOptions = {},
   ) {
+    const { packages, checkout } = release
     this.packages = packages
-    const hosts = HOSTS.map((host) => ({
-      ...host,
-      ...(images && { base: SERVERS.includes(host.name) ? images.server : images.node, netAdmin: true }),
-    }))
+    this.isPreinstalled = isPreinstalled
+    const installed = isPreinstalled ? createInstalledImages(directory, release) : undefined
+    const hosts = HOSTS.map((host) => {
+      const kind = SERVERS.includes(host.name) ? 'server' : 'node'
+      return {
+        ...host,
+        ...(installed && { base: installed[kind].image }),
+        ...(images && { base: images[kind], netAdmin: true }),
+      }
+    })
     // The guard of an earlier cluster would delete namespaces of the same name.
     const prefix = `nqt-${process.env.NETQ_TEST_RUN}-${clusterCount++}-`
     this.set = new MachineSet(prefix, directory, images?.server ?? ensureBaseImage(), hosts)
@@ -64,6 +77,7 @@ export class MachineCluster {
     await Promise.all(
       this.set.machines.map(async (machine) => {
         await machine.boot()
+        if (this.isPreinstalled) return
         await (SERVERS.includes(machine.name)
           ? installOn(machine, 'server', this.packages)
           : installNode(machine))
