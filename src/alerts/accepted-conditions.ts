@@ -6,6 +6,7 @@
 import type { LabelLookup } from '../base/text/net/node-selector.ts'
 import type { AlertAcknowledgment, StoredAlert } from '../protocol/alerts/alert.ts'
 import type { AlertCondition } from '../protocol/alerts/condition.ts'
+import { formatTestId } from '../protocol/checks/continuous-checks.ts'
 import { type Acceptance, isAcceptanceActive, toAcknowledgment } from '../settings/acceptances/schema.ts'
 import type { ConditionTable } from './condition-table.ts'
 import { listObjects } from './relations.ts'
@@ -13,6 +14,17 @@ import { createRemovalLookup } from './removal-events.ts'
 import { getDiagnosis, getKind, isOpen, type TrackedCondition } from './tracked-condition.ts'
 
 const SENSOR_EVENT_TYPES: readonly string[] = ['Temp', 'Fan', 'PSU']
+/**
+ * These events name no object that their check names too, so they are matched with the tests that find their
+ * faults on the same host. Another failure of such a test still pages, through its own condition.
+ */
+const TESTS_BY_EVENT_TYPE: Readonly<Record<string, readonly string[]>> = {
+  BFD: [formatTestId('bfd', 'Session State')],
+  ClagSession: [formatTestId('clag', 'Peering'), formatTestId('clag', 'Singly Attached Bonds')],
+  EVPN: [formatTestId('evpn', 'Kernel and Duplicates')],
+  Tunnel: [formatTestId('tunnels', 'Handshakes')],
+  VRRP: [formatTestId('vrrp', 'Router State')],
+}
 
 type AcceptancesByName = ReadonlyMap<string, Acceptance>
 
@@ -117,5 +129,9 @@ function nameFaults(condition: AlertCondition): string[] {
   if (name === 'sensors') return [`sensor ${hostname} ${item?.subject}`]
   if (SENSOR_EVENT_TYPES.includes(name)) return [`sensor ${hostname} ${evidence?.key}`]
   const { kind } = getDiagnosis(condition)
-  return listObjects(condition).map((object) => `${kind} ${object}`)
+  const testIds = item ? [item.testId] : (TESTS_BY_EVENT_TYPE[name] ?? [])
+  return [
+    ...listObjects(condition).map((object) => `${kind} ${object}`),
+    ...testIds.map((testId) => `test ${hostname} ${testId}`),
+  ]
 }

@@ -41,6 +41,32 @@ describe('a suppression with an end', () => {
     expect([pages.length, await check('bgp')]).toEqual([1, 'failed'])
   })
 
+  const ROUTER = { interface: 'lo', vrid: 7, family: 'ipv4', daemon: 'keepalived', addresses: ['10.9.9.1'] }
+  const PAIR = { peer: 'leaf02', sysMac: '44:38:39:ff:00:01', backup: 'up', state: 'up', dual: ['bond1'] }
+  const WIREGUARD = { interface: 'wg0', peer: 'key2', keyId: 'key1', allowedIps: ['10.0.0.0/8'] }
+  test.each([
+    ['bfd', 'bfd', { vrf: 'default', peer: '10.9.9.2', state: 'up' }, { state: 'down' }],
+    ['clag', 'clag', PAIR, { state: 'down' }],
+    ['clag', 'clag', PAIR, { dual: [], single: ['bond1'] }],
+    ['evpn', 'evpn', { vni: 99, type: 'L2', duplicates: [] }, { duplicates: ['02:00:00:00:00:09'] }],
+    ['tunnels', 'wireguard', { ...WIREGUARD, state: 'up' }, { state: 'down' }],
+    ['vrrp', 'vrrp', { ...ROUTER, state: 'master' }, { state: 'fault' }],
+  ])('of check %s quiets the event of the table %s: case %$', async (name, table, row, fault) => {
+    const toNetwork = (fields) => {
+      const network = new FakeFabric([]).toNetwork()
+      network.link('leaf01', 'wg0', { type: 'wireguard', macAddress: null })
+      return network.put(table, 'leaf01', { ...row, ...fields })
+    }
+    const { suppress, change, pages, store } = await start()
+    await suppress('known', { check: name }, HOUR_MS)
+    await change(toNetwork({}), 15)
+    await change(toNetwork(fault), 45)
+    const events = [...store.saved.state.conditions.values()].filter(
+      (one) => one.condition.source === 'event',
+    )
+    expect([events.map(({ acceptedBy }) => acceptedBy), pages]).toEqual([['known'], []])
+  })
+
   test('quiets neither another fault on its port, nor the traffic that is lost', async () => {
     const { suppress, keep, pages, listOpen } = await start()
     await suppress('sessions', { check: 'bgp' }, HOUR_MS)
