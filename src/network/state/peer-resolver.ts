@@ -7,6 +7,7 @@ import {
 import type { FieldValue, Row, StoredRow, Table } from '../../tables/core/table.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
+import { preferAccepted } from './address-claims.ts'
 import { createRowIndex } from './row-index.ts'
 
 /** The part of a snapshot that identifies neighbors. */
@@ -16,6 +17,7 @@ interface RowReader {
   allRows(table: Table): readonly StoredRow[]
   findLink(hostname: string, name?: FieldValue): Row | undefined
   isPolled(hostname: string): boolean
+  isAccepted(hostname: string): boolean
 }
 
 /** An interface of a host that has an agent. */
@@ -53,14 +55,23 @@ export class PeerResolver {
     this.hosts = hosts
   }
 
-  /** A MAC address decides if the name is ambiguous, or if the neighbor advertises no name. */
+  /**
+   * A MAC address decides if the name is ambiguous, or if the neighbor advertises no name. It also keeps an
+   * unaccepted `leaf01` from taking the cables of an accepted `leaf01.example.com`.
+   */
   resolveHost(neighbor: Row): string | undefined {
     const name = String(neighbor.peerHostname)
     const hostname = this.hosts.resolve(name)
-    if (hostname !== undefined) return hostname
+    if (hostname !== undefined && this.snapshot.isAccepted(hostname)) return hostname
+    const accepted = this.hosts.listVariants(name).filter((variant) => this.snapshot.isAccepted(variant))
+    if (hostname !== undefined) return this.findOwner(neighbor, accepted) ?? hostname
     const nameAsMac = parseMacAddress(name)
     if (nameAsMac) return getOnly(this.listOwners(nameAsMac))
-    const candidates = this.hosts.listCandidates(name)
+    return this.findOwner(neighbor, [...this.hosts.listCandidates(name), ...accepted])
+  }
+
+  /** Returns the candidate that alone has a MAC address that the neighbor advertises. */
+  private findOwner(neighbor: Row, candidates: readonly string[]): string | undefined {
     if (candidates.length === 0) return undefined
     for (const id of [neighbor.peerPortId, neighbor.peerInterface, neighbor.peerChassisId]) {
       const mac = parseMacAddress(id)
@@ -159,7 +170,7 @@ export class PeerResolver {
     this.ownersByMac ??= new Map(
       [...Map.groupBy(this.snapshot.allRows(linkTable), ({ row }) => row.macAddress)].map(([key, rows]) => [
         key,
-        [...new Set(rows.map(({ hostname }) => hostname))],
+        [...new Set(preferAccepted(rows, this.snapshot).map(({ hostname }) => hostname))],
       ]),
     )
     return this.ownersByMac.get(mac) ?? []

@@ -95,6 +95,8 @@ async function selectUnmonitored(
       identifyRows: () => undefined,
       findLink: () => undefined,
       isPolled: () => false,
+      // Here it matters only whether a neighbor has an agent, not which one.
+      isAccepted: () => true,
     },
     hosts,
   )

@@ -55,3 +55,19 @@ it('cannot end the monitoring of that address', async () => {
   const accepted = snapshot.withAgents([agent('server01'), agent('switch')])
   expect(findEndpoints(accepted).hosts).toEqual([])
 })
+
+it.each([
+  ['leaf01', 'leaf01.example.com', 'leaf01'],
+  ['leaf01.example.com', 'leaf01', 'leaf01.example.com'],
+  ['leaf01', 'leaf01.example.com', 'leaf01.example.org'],
+])('do not take the cable to %s from the accepted %s, as %s', async (advertised, accepted, unaccepted) => {
+  const hosts = [agent(accepted), agent(unaccepted, { unaccepted: { fingerprint: FINGERPRINT } })]
+  const toPort = (hostname, macAddress) =>
+    stored(hostname, { interface: macAddress, type: 'eth', macAddress })
+  const original = '02:00:00:00:00:01'
+  const own = '02:00:00:00:00:02'
+  const link = [toPort(accepted, original), toPort(unaccepted, original), toPort(unaccepted, own)]
+  const { peers } = await NetworkState.load(tables, new FakeReader(hosts, { link }), hosts, healthy, NOW)
+  const resolve = (peerChassisId) => peers.resolveHost({ peerHostname: advertised, peerChassisId })
+  expect([resolve(original), resolve(own)]).toEqual([accepted, unaccepted])
+})

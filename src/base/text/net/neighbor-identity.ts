@@ -79,6 +79,14 @@ export class HostResolver {
     return shorter === undefined ? [] : [shorter]
   }
 
+  /** Lists the agents whose names are this one with a domain more or less. */
+  listVariants(text: string): readonly string[] {
+    const name = normalizeHostname(text)
+    this.byShorterName ??= this.indexShorterNames()
+    const shorter = listShorterNames(name).filter((candidate) => this.hostnames.has(candidate))
+    return [...(this.byShorterName.get(name) ?? []), ...shorter]
+  }
+
   private indexShorterNames(): Map<string, string[]> {
     const index = new Map<string, string[]>()
     for (const hostname of this.hostnames)
