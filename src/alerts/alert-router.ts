@@ -1,3 +1,4 @@
+import { IdentityCache } from '../network/memo/identity-cache.ts'
 import type { NotifierSettings } from '../notifier/config/parse.ts'
 import { applyFilters, findSilence, listFilterReceivers } from '../notifier/dispatch/routing.ts'
 import type { AlertCondition } from '../protocol/alerts/condition.ts'
@@ -40,7 +41,7 @@ export class AlertRouter {
   readonly signature: string
   private readonly settings: NotifierSettings
   private readonly cachedRoutings = new Map<string, Routing>()
-  private readonly cachedSilences = new WeakMap<AlertCondition, string | undefined>()
+  private readonly cachedSilences = new IdentityCache<AlertCondition, string | undefined>()
 
   constructor(settings: NotifierSettings, now: number) {
     const active = settings.silences.filter((silence) => isSilenceActive(silence, now))
@@ -107,8 +108,7 @@ export class AlertRouter {
 
   private findConditionSilence(condition: AlertCondition): string | undefined {
     if (!this.hasSilences) return undefined
-    if (!this.cachedSilences.has(condition)) this.cachedSilences.set(condition, this.matchSilences(condition))
-    return this.cachedSilences.get(condition)
+    return this.cachedSilences.get(condition, () => this.matchSilences(condition))
   }
 
   private matchSilences(condition: AlertCondition): string | undefined {

@@ -1,4 +1,5 @@
 import { isPointToPointSubnet } from '../base/text/net/ip.ts'
+import { IdentityCache } from '../network/memo/identity-cache.ts'
 import type { AlertCondition } from '../protocol/alerts/condition.ts'
 import type { TrafficLoss, Wiring } from '../protocol/alerts/diagnosis.ts'
 import { getDiagnosis } from './tracked-condition.ts'
@@ -26,7 +27,7 @@ export class NetworkGraph {
   private readonly hostPorts: ReadonlySet<string>
   private readonly quietPorts: ReadonlySet<string>
   private readonly ports = new Map<string, Map<string, LinkEnd>>()
-  private readonly located = new WeakMap<AlertCondition, AlertCondition>()
+  private readonly located = new IdentityCache<AlertCondition, AlertCondition>()
   private readonly dependents = new Map<string, ReadonlySet<string>>()
 
   constructor(wiring: Wiring) {
@@ -120,8 +121,7 @@ export class NetworkGraph {
 
   /** Adds the far end of a condition's port, if its source did not know it. The result keeps its identity. */
   locate(condition: AlertCondition): AlertCondition {
-    if (!this.located.has(condition)) this.located.set(condition, this.withFarEnd(condition))
-    return this.located.get(condition)!
+    return this.located.get(condition, () => this.withFarEnd(condition))
   }
 
   private withFarEnd(condition: AlertCondition): AlertCondition {

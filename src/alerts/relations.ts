@@ -1,5 +1,6 @@
 import { isIPv6 } from 'node:net'
 import { formatPort } from '../network/cabling/ports.ts'
+import { memoizeByIdentity } from '../network/memo/identity-cache.ts'
 import type { AlertCondition } from '../protocol/alerts/condition.ts'
 import {
   type Diagnosis,
@@ -11,7 +12,7 @@ import {
 import { DIRECTORY_SUBJECT } from '../protocol/values/backup-directory.ts'
 import type { CutFinder } from './cuts.ts'
 import { formatEdge } from './network-graph.ts'
-import { getDiagnosis, selectSmallerEnd } from './tracked-condition.ts'
+import { formatConditionId, getDiagnosis, selectSmallerEnd } from './tracked-condition.ts'
 
 /** The rules by which one condition explains another. Conditions relate if they have a key in common. */
 export interface Relations {
@@ -73,16 +74,11 @@ function listWrongRoutes({ hostname, loss, gap, isFilter, isReversePath }: Facts
 export const listFlapKeys = ({ hostname, peer }: AlertCondition): string[] =>
   toKeys('flaps', [hostname, peer])
 
-const objectsByCondition = new WeakMap<AlertCondition, readonly string[]>()
-
 /** Names what has failed. Conditions that have an object in common are views of one fault. */
-export function listObjects(condition: AlertCondition): readonly string[] {
-  if (!objectsByCondition.has(condition)) {
-    const objects = nameObjects({ ...condition, ...getDiagnosis(condition) })
-    objectsByCondition.set(condition, objects.length > 0 ? objects : [`${condition.source} ${condition.key}`])
-  }
-  return objectsByCondition.get(condition)!
-}
+export const listObjects = memoizeByIdentity((condition: AlertCondition): readonly string[] => {
+  const objects = nameObjects({ ...condition, ...getDiagnosis(condition) })
+  return objects.length > 0 ? objects : [formatConditionId(condition)]
+})
 
 function nameObjects(facts: Facts): string[] {
   const { kind, hostname, name, object, session, protocol = name, shutPort, gap, cutBy } = facts

@@ -1,3 +1,4 @@
+import { memoizeByIdentity } from '../network/memo/identity-cache.ts'
 import type { AlertCondition, ConditionScope } from '../protocol/alerts/condition.ts'
 import {
   type Diagnosis,
@@ -38,14 +39,11 @@ export interface TrackedCondition {
   readonly acceptedBy?: string
 }
 
-/** Cached, because every step looks each condition up several times, and V8 hashes each new string. */
-const idsByCondition = new WeakMap<AlertCondition, string>()
-
-/** Identifies a condition across all sources. */
-export function formatConditionId(condition: AlertCondition): string {
-  if (!idsByCondition.has(condition)) idsByCondition.set(condition, `${condition.source} ${condition.key}`)
-  return idsByCondition.get(condition)!
-}
+/**
+ * Identifies a condition across all sources. Cached, because every step looks each condition up several
+ * times, and V8 hashes each new string.
+ */
+export const formatConditionId = memoizeByIdentity(({ source, key }: AlertCondition) => `${source} ${key}`)
 
 export const isOpen = ({ clearedAt }: TrackedCondition): boolean => clearedAt === undefined
 
