@@ -11,7 +11,7 @@ import { FabricNetwork } from './network.ts'
 import { addPolledNodes, withPolledEdge } from './polled-edge.ts'
 import { forwardPorts } from './port-forward.ts'
 import { withoutKernelNexthops } from './random-faults.ts'
-import { repairRouterMacsAfterHealing } from './router-mac-repair.ts'
+import { repairRouterMacs, repairRouterMacsAfterHealing } from './router-mac-repair.ts'
 import { scenarios } from './scenarios.ts'
 import { HEALED_FILE, installShellCommands } from './shell-commands.ts'
 import { DEFAULT_SIZES } from './topology.ts'
@@ -80,6 +80,8 @@ export class FabricDemo {
     )
     await progress.step('netqd starts beside every agent', () => fabric.startQueryRelays())
     await progress.step('the agents probe each other', () => waitForProbes(fabric.topology, netq))
+    // Routes also flap while BGP converges, and when the probes make the servers known to EVPN.
+    await repairRouterMacs(fabric)
     this.repair = repairRouterMacsAfterHealing(fabric, join(this.folder, HEALED_FILE))
     return installShellCommands(this.folder, this.checkout, fabric, { cluster, network: this.network })
   }

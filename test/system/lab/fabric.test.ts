@@ -6,6 +6,7 @@ import { expectMatchingState } from '../../../lab/fabric/compare.ts'
 import { fabricFaults } from '../../../lab/fabric/faults.ts'
 import { type FabricNetwork, findFabricBlocker } from '../../../lab/fabric/network.ts'
 import { type BidirectionalTrace, type ProbePair, probePairs } from '../../../lab/fabric/probes.ts'
+import { repairRouterMacs } from '../../../lab/fabric/router-mac-repair.ts'
 import { scenarios } from '../../../lab/fabric/scenarios.ts'
 import { readLog } from '../../../lab/verify/read-log.ts'
 import { readSecrets } from '../../../src/base/config/secrets.ts'
@@ -65,7 +66,10 @@ else describe('leaf-spine fabric', defineTests)
 function defineTests() {
   const watched = new MonitoredFabric(scenarios[0], SMALL, { stats: true })
   const { folder, server, fabric, netq } = watched
-  beforeAll(() => watched.start())
+  beforeAll(async () => {
+    await watched.start()
+    await repairRouterMacs(fabric)
+  })
   afterAll(() => watched.remove())
 
   /** The faults that can be injected here; the NTP fault needs the chrony download. */
