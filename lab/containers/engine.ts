@@ -1,5 +1,5 @@
 import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process'
-import { closeSync, existsSync, mkdirSync, openSync, readFileSync, rmSync } from 'node:fs'
+import { closeSync, existsSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { type CommandOutput, spawnCommand } from '../cluster/run-cli.ts'
 import { endChild, hasEnded } from '../util/child.ts'
@@ -10,6 +10,10 @@ export const DOCKER_CLIENT = '/usr/bin/docker'
 const DOCKER_DAEMON = '/usr/sbin/dockerd'
 /** Compose 1.29, from Debian. */
 const COMPOSE = '/usr/bin/docker-compose'
+/** The CPU controller of cgroup v1. */
+const CPU_CGROUPS = '/sys/fs/cgroup/cpu'
+/** The weight of ten sessions, one for each service of a server. */
+const CPU_SHARES = 10 * 1024
 
 /** Hides the host's sockets and the directories that the engine writes to, then runs the arguments. */
 const START_SCRIPT = `
@@ -52,6 +56,7 @@ export class ContainerEngine {
       const stores = ['image', 'overlay2'].map((name) => join(imagesOf.folder, 'data', name))
       execFileSync('cp', ['--archive', '--link', ...stores, data])
     }
+    this.raiseCpuWeight()
     const daemon = [
       ...[DOCKER_DAEMON, `--host=unix://${this.socket}`, `--data-root=${data}`, '--storage-driver=overlay2'],
       // A relative cgroup keeps the containers within the limits of this process.
@@ -119,5 +124,16 @@ export class ContainerEngine {
     const find = ['/sys/fs/cgroup', '-depth', '-type', 'd', '-path', `*/${this.cgroup}*`, '-delete']
     await until('the containers have ended', () => spawnSync('find', find).status === 0)
     rmSync(this.folder, { recursive: true, force: true, maxRetries: 5 })
+  }
+
+  /**
+   * Linux weighs a cgroup like one session, and every service outside the containers has a session of its own
+   * (sched(7), "autogroup"). Beside another lab, a server in a container would starve.
+   */
+  private raiseCpuWeight(): void {
+    if (!existsSync(CPU_CGROUPS)) return
+    const directory = join(CPU_CGROUPS, this.cgroup)
+    mkdirSync(directory, { recursive: true })
+    writeFileSync(join(directory, 'cpu.shares'), String(CPU_SHARES))
   }
 }
