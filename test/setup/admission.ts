@@ -33,8 +33,8 @@ function countFilesAhead(): number {
   return [...latest].filter(([pid, ticket]) => ticket < ownTicket && existsSync(`/proc/${pid}`)).length
 }
 
-/** A background run makes better use of a lull than a further cluster, which would outlast it. */
-const readSpareMs = () => cpus().reduce((sum, { times }) => sum + times.idle, 0)
+/** The time of a background run is spare, too. Its work is needed to fill the shorter lulls of all stages. */
+const readSpareMs = () => cpus().reduce((sum, { times }) => sum + times.idle + times.nice, 0)
 
 async function waitForAdmission(): Promise<void> {
   const samples: number[] = []
