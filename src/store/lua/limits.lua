@@ -322,7 +322,8 @@ local function scale_given_up(host, text, sizes)
         -- About a mebibyte at most, because many hosts may give up a table at once.
         local sample = call('HRANDFIELD', state, int(min(1000, math.ceil(2 ^ 20 / row_memory))), 'WITHVALUES')
         local bytes = 0
-        for i = 1, #sample do bytes = bytes + #sample[i] end
+        -- The estimate is for the rows as the agent sends them.
+        for i = 1, #sample, 2 do bytes = bytes + #sample[i] + #strip_timestamps(sample[i + 1]) end
         local ratio = row_memory / estimate_memory(1, 2 * bytes / #sample)
         entry.scale = min(1000, math.ceil((entry.has_misfit and 1000 or 900) * ratio))
       end

@@ -251,3 +251,10 @@ local function register_for_servers(name, run, flag)
     return run(keys, args)
   end, flag)
 end
+
+-- Strips the timestamps from a stored value, and returns the row as the agent sent it; '' if there is none.
+local function strip_timestamps(stored)
+  if not stored then return '' end
+  local first = find(stored, ' ', 1, true)
+  return sub(stored, find(stored, ' ', first + 1, true) + 1)
+end

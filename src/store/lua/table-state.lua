@@ -1,12 +1,5 @@
 -- Buffered access to one table of one host while a batch is applied.
 
--- Strips the timestamps from a stored value, and returns the row as the agent sent it; '' if there is none.
-local function strip_timestamps(stored)
-  if not stored then return '' end
-  local first = find(stored, ' ', 1, true)
-  return sub(stored, find(stored, ' ', first + 1, true) + 1)
-end
-
 -- Lua's unpack handles at most 8000 values.
 local MAX_UNPACK_ARGS = 4000
 

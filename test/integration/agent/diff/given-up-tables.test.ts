@@ -210,6 +210,7 @@ test('a table just over the memory quota is sent again only once', async () => {
   await until('the table is unknown again', isUnknown)
   await expectEachLinkChangeOnce()
   await tend()
+  const { tableGaps } = (await readAgent())!
   // A new process does not wait before it sends a table again.
   await node.stop()
   node.start()
@@ -218,6 +219,10 @@ test('a table just over the memory quota is sent again only once', async () => {
   const spooled = node.spooledRouteBatches
   await delay(2500)
   expect([node.spooledRouteBatches, await isUnknown()]).toEqual([spooled, true])
+  // This change arrives after any full sync that is still on its way.
+  node.changeLink()
+  await expectEachLinkChangeOnce()
+  expect((await readAgent())!.tableGaps).toEqual(tableGaps)
   node.setRoutes(1700)
   await waitForRoutes(1700)
 })
